@@ -29,7 +29,7 @@ from rota.tasks.task import Task
 
 Frames = tuple[FrameType, ...]
 _MOVED_ON = (AttributeError, LookupError, RuntimeError, TypeError, ValueError)
-"""The errors of reading a branch that has moved on meanwhile."""
+"""The errors that inspecting a branch can raise if the branch keeps running meanwhile."""
 
 
 class _Attempt(Protocol):
@@ -45,7 +45,7 @@ class Survey:
     """
 
     busy_at: str | None = None
-    """The line at which a busy branch stands."""
+    """The source line that a busy branch is running, or `None` if no branch is busy."""
     idle: set[object] = field(default_factory=set)
     """The asyncio tasks and threads that are not busy, and the futures and locks that they wait for."""
     loops: set[Any] = field(default_factory=set)
@@ -72,7 +72,7 @@ class Activity:
         self.paused: set[object] = set()
         """The asyncio tasks and threads that are blocked in Rota."""
         self._entered: dict[object, list[object]] = {}
-        """The context managers that some of those tasks are inside."""
+        """By paused asyncio task, the context managers that the task is inside. `may_call` has them collected."""
 
     def note_caller(self, flow: object) -> None:
         """Remember a branch that calls a step or a wait. Call this method from the branch itself.
@@ -211,7 +211,7 @@ class _Walk:
             yield from (task for task in _all_tasks(loop) if self._is_job(blocking.context_of(task)))
 
     def raise_in_joiners(self, error: BaseException) -> set[object]:
-        """Follow the waits backwards from the branches that wait for Rota."""
+        """Raise `error` in each branch that waits, even indirectly, for one in `_waiting`. Return both kinds of branch."""
         left, reached = list(self._waiting), set(self._waiting)
         while left:
             joiners = [each for each in self._joiners.pop(left.pop(), ()) if each not in reached]
@@ -265,8 +265,8 @@ class _Walk:
 
     def _threads_for(self, future: object) -> list[object] | None:
         """Return the thread that works for a future. If the future is queued in a full pool, return all the pool's threads."""
-        if future in self._servers:
-            return [self._servers[future]]
+        if future in self._executors:
+            return [self._executors[future]]
         return list(self._queued[future]._threads) if future in self._queued else None
 
     def _stack(self, thread: threading.Thread) -> list[FrameType]:
@@ -279,17 +279,17 @@ class _Walk:
         return sys._current_frames()
 
     @cached_property
-    def _servers(self) -> dict[object, Any]:
+    def _executors(self) -> dict[object, Any]:
         """By future, the thread that works for it, or the task of `async_to_sync`."""
         served = [(blocking.served_future(self._stack(each)), each) for each in threading.enumerate()]
         for loop in {cast(Any, each).get_loop() for each in self._waiting if hasattr(each, "get_coro")}:
             served += [(blocking.served_future(blocking.task_frames(each), by_task=True), each) for each in _all_tasks(loop)]
-        return {future: server for future, server in served if future is not None}
+        return {future: executor for future, executor in served if future is not None}
 
     @cached_property
     def _queued(self) -> dict[object, Any]:
         """By future, the pool that has no thread left for it."""
-        working = set(filter(is_thread, self._servers.values()))
+        working = set(filter(is_thread, self._executors.values()))
         pools = {blocking.pool_of(self._stack(thread)) for thread in working} - {None}
         full = [pool for pool in pools if len(working & pool._threads) >= pool._max_workers]
         return {item.future: pool for pool in full for item in blocking.queued_items(pool._work_queue)}

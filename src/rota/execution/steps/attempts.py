@@ -128,15 +128,15 @@ class StepAttempts:
         self._call.needs_new_run = True
         if self._run.client.app.eager:
             self._run.wants_replay = True
-        # The loop below ends only when `_park` raises.
         cause = _CONFLICT if last is None or self._repeats else last.summary
+        # The loop ends only when `_park` raises.
         while True:
             await self._park(self._call, Suspend(0, self._reason(cause)))
 
     async def _back_off(self) -> None:
         """Wait for a random time before a repeat.
 
-        If the repeat needs a new run, the wait is in the new run, so that the branches that were in conflict start apart.
+        If the repeat needs a new run, the new run does the waiting, so that the conflicting branches start at different times.
         """
         seconds = conflict_delay(self._repeats, random.random()) / SECOND  # noqa: S311  # for jitter
         if self._call.blocking:
@@ -211,7 +211,7 @@ class StepAttempts:
 
     def _may_reuse_inputs(self, resources: StepResources, *, avoids_replay: bool = False) -> bool:
         """Return whether the next call may get the same arguments, and the same per-job resources of the task."""
-        # A new run would repeat the task's code outside steps, so only evidence of use rules the inputs out.
+        # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
         if self._run.attempt.task.at_most_once:
             return not self._inputs.are_used()
         if resources.own.shared:
@@ -230,7 +230,7 @@ class StepAttempts:
 
     @contextmanager
     def timed(self) -> Iterator[None]:
-        """Surround a sync function. It cannot be stopped, so at its timeout the worker gives up the whole run."""
+        """Apply the step's timeout to a sync function. The function cannot be stopped, so the worker gives up the whole run."""
         if (options := self._options) is None or options.timeout is None:
             yield
             return
@@ -267,7 +267,7 @@ class StepAttempts:
 
     @asynccontextmanager
     async def atimed(self) -> AsyncIterator[None]:
-        """Surround an async function, and cancel it at its timeout."""
+        """Apply the step's timeout to an async function, which is cancelled when the time is up."""
         if self._options is None or self._options.timeout is None:
             yield
             return

@@ -27,13 +27,13 @@ from rota.model.control import Halt, Suspend
 _LOOK_INTERVAL = 1.0
 """Seconds between the polls of blocked waits. The interval grows with their number."""
 _MAX_LINGER = 600.0
-"""How many seconds a run without a timeout waits for running steps while none of them ends. Then the run ends."""
+"""A run without a timeout stops waiting for its running steps after this many seconds in which no call begins or ends."""
 _MAX_TRANSIT = 5.0
 """Seconds that a pool's thread has to wake up and show whether its new work is the job's."""
 _GRACE = 0.05
 """Seconds that other branches have to come to their next call before a due retry or `suspend=True` ends the run."""
 _MIN_POLL, _MAX_POLL = 0.001, 0.1
-"""Seconds between two looks at a busy branch."""
+"""The bounds of the seconds between two checks of a busy branch."""
 
 
 @dataclass(eq=False)
@@ -48,7 +48,7 @@ class _Parked:
 
 
 class Branches:
-    """Knows the calls that are in progress. The wait that blocked first decides when to suspend. Thread-safe."""
+    """Tracks the calls that are in progress. The wait that was parked first decides when the job suspends. Thread-safe."""
 
     def __init__(self, run: Run, journal: Journal, replay: Replay, errors: Errors) -> None:
         self._run = run
@@ -60,12 +60,14 @@ class Branches:
         self._blocked: Counter[Call] = Counter()
         """The parked waits and the steps around them, each with the number of parked waits that block it."""
         self.last_arrival = run.job.due
-        """Every wait that looks now finds what arrived up to this time."""
+        """A wait that polls now is sure to find the signals and messages that arrived up to this time."""
         self._moved_at = monotonic()
+        """When a call last began or ended."""
         self._look_at = math.inf
+        """When the parked waits poll next."""
         self._survey: Survey | None = None
         """The last snapshot of the branches, unless a call has begun or ended since."""
-        self._turning: set[Any] = set()
+        self._pending_loops: set[Any] = set()
         """The event loops that have yet to run their due callbacks before the next snapshot."""
         self._has_given_up = self._has_warned = False
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
@@ -75,7 +77,7 @@ class Branches:
         self._peers: Container[object] = ()
         """The asyncio tasks that existed when the job was suspended."""
         self._raising: set[object] = set()
-        """The branches that raise what ends the run, and those that await them."""
+        """The branches that are raising the exception that ends the run, and the branches that await them."""
         self._runs_again = False
         """Whether a step was refused because the run was ending, so that the job must run again at once."""
         # `end` sets `_is_ending` and `_has_failed` when the task function has ended. `close` sets `_is_closed` after that.
@@ -167,7 +169,7 @@ class Branches:
             raise halt
 
     async def admit(self, call: Call) -> None:
-        """Block a call that a branch makes after the task has failed. An exception might cancel the steps that still run."""
+        """Block a call that a branch makes after the task has failed. Raising instead might cancel the running steps."""
         while self._has_failed and call.outer is None:
             await self.park(call, Suspend(0, "has ended", parked=True))
 
@@ -200,7 +202,7 @@ class Branches:
                 self._raising |= self._run.activity.raise_in_joiners({each.flow for each in (call, *self._parked)}, halt)
 
     def last_halt(self) -> Halt | Suspend | None:
-        """Return what ends the run. A suspension lasts until the earliest of the waits."""
+        """Return the exception that ends the run. A suspension lasts until the earliest wait is due."""
         first = self._run.halt
         if not isinstance(first, Suspend) or first.__cause__ is not None:
             return first
@@ -249,14 +251,15 @@ class Branches:
         raise halt
 
     async def end(self, call: Call, *, has_failed: bool) -> None:
-        """The task function has ended. Unless it has succeeded, let the steps that are running finish."""
+        """Note that the task function has ended. Unless it has succeeded, wait for the running steps to finish."""
         with self._run.lock:
             self._has_failed = has_failed and self._run.halt is None
             self._is_ending = True
         if has_failed or self._run.halt is not None:
             await self._run.pause_while(call, lambda _wake: None if self._linger() is None else 0.01)
         if has_failed and self._replay.is_concurrent and not self._run.attempt.interrupted:
-            await self._run.io(call, lambda: None)  # a step that was cancelled after its function returned is still being saved
+            # A step that was cancelled after its function returned may still be saving. This empty work queues behind the save.
+            await self._run.io(call, lambda: None)
 
     def close(self) -> None:
         """End the waits that the task has abandoned, and keep asyncio from reporting their suspensions as errors."""
@@ -295,7 +298,7 @@ class Branches:
         return None
 
     def _linger(self) -> float | None:
-        """Return how much longer the run waits for the calls in progress, or `None` if it does not."""
+        """Return how many more seconds the run waits for the calls that are not blocked, or `None` if it need not wait."""
         attempt = self._run.attempt
         busy = next((call for call in self._calls if call not in self._blocked), None)
         if busy is None or self._has_given_up or attempt.interrupted or attempt.ended is not None:
@@ -321,13 +324,13 @@ class Branches:
                 return left  # a thread that is in no snapshot may yet call a saved step
         # Poll less often the longer no call has begun or ended.
         pause = min(_MAX_POLL, _MIN_POLL + (now - since) / 10)
-        # Neither a step whose retry needs a new run nor a wait with `suspend=True` waits for busy branches beyond `_GRACE`.
+        # Busy branches get only `_GRACE` if a step's retry needs a new run, or if a wait has `suspend=True`.
         if now >= since + _GRACE and any(call.needs_new_run for call in self._parked):
             return None
         if any(call.suspends for call in self._parked):
             left = since + _GRACE - now
             return left if left > 0 else None
-        if any(loop.is_running() for loop in self._turning) and run.is_patient(since):
+        if any(loop.is_running() for loop in self._pending_loops) and run.is_patient(since):
             return pause
         earlier = self._survey
         survey = run.activity.survey({call.flow for call in self._parked})
@@ -340,7 +343,7 @@ class Branches:
             is_single_thread = len(survey.idle) <= 1 and not survey.loops
             if survey == earlier or is_single_thread:
                 return None
-            self._await_turns(survey)
+            self._delay_next_survey(survey)
             return pause if survey.loops else 0.0
         # At a shutdown, record the stop. A suspension would make the busy branch sleep for as long as the waits.
         with suppress(Halt):
@@ -349,13 +352,13 @@ class Branches:
                 return pause
         return None
 
-    def _await_turns(self, survey: Survey) -> None:
-        """Delay the next snapshot until each loop has run the callbacks that were due, or being scheduled, during this one."""
-        turning = self._turning = set(survey.loops)
+    def _delay_next_survey(self, survey: Survey) -> None:
+        """Delay the next snapshot until each loop has run the callbacks that were due, or being scheduled, during `survey`."""
+        pending = self._pending_loops = set(survey.loops)
 
         def turned(loop: Any) -> None:
             with self._run.lock:
-                turning.discard(loop)
+                pending.discard(loop)
                 self._wake_first()
 
         for loop in survey.loops:

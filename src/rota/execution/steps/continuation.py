@@ -60,7 +60,7 @@ class Continuations:
             return [wait for wait, _ in self._unreceived.values()]
 
     def ask(self, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> NoReturn:
-        """Leave the task function. Raises `ArgumentsError` if the arguments do not fit the task."""
+        """Keep the new arguments, and raise `Continue` to leave the task. Raises `ArgumentsError` if they do not fit it."""
         run = self._run
         if run.client.app.eager:
             run.fail(

@@ -82,7 +82,7 @@ class _Error(Raised):
     mark: str | None = None
     """The stored name of the mark that holds the error until the task catches it."""
     is_read: bool = False
-    """Whether a step has begun while the error was not lying unretrieved in an asyncio task or a `Future`."""
+    """Whether a step has begun at a time when `is_unread` was false."""
     went_on: bool = False
     """Whether a step has begun in code that can have seen the error."""
 
@@ -108,7 +108,7 @@ class Errors:
         self._peers: WeakSet[Any] | None = None
 
     def peers(self) -> Container[object]:
-        """Return the asyncio tasks that exist. Errors between two steps share one copy."""
+        """Return the asyncio tasks that exist. The set is cached until the next call of a step or wait."""
         if (loop := running_loop()) is None:
             return ()
         if self._peers is None:
@@ -167,7 +167,7 @@ class Errors:
         Returns whether the journal must be written before the call goes on.
         """
         main = self._run.attempt.thread_or_task
-        due = False
+        must_flush = False
         with self._run.lock:
             self._peers = None
             self.latest.pop(call.step, None)
@@ -182,23 +182,23 @@ class Errors:
                     # task went on, because a manual retry would repeat the wait unless its error is saved permanently.
                     if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
                         self._save(each)
-                        due = True
+                        must_flush = True
                         continue
                     if went_on and not each.went_on:
                         each.went_on = True
-                        due = True
+                        must_flush = True
                     if not each.is_unread:
                         each.is_read = True
-        return due
+        return must_flush
 
     def forget_uncaught(self, leaving: BaseException) -> bool:
         """Mark for a retry the steps whose errors the task has not caught. Return whether the journal must be written.
 
         `leaving` is the exception with which the task function has ended.
         """
-        left = set(map(id, causes(leaving)))
+        escaped_ids = set(map(id, causes(leaving)))
         with self._run.lock:
-            uncaught = [each for each in self._open if id(each.error) in left or not each.may_be_caught]
+            uncaught = [each for each in self._open if id(each.error) in escaped_ids or not each.may_be_caught]
             marks = [each.mark for each in uncaught if each.mark]
             unwritten = dict(self._journal.unwritten())
             # If none of these errors has reached the store, there is nothing to forget.
@@ -223,8 +223,9 @@ class Errors:
         return f"the job went on after this error of the step {step!r}, so the step is not repeated: {retry_from(step)}"
 
     def why_stuck(self, error: BaseException | None = None) -> str | None:
-        """Return advice if a step is stuck: its caught error is replayed, and no later call of the step has replaced that
-        error.
+        """Return advice if a step is stuck.
+
+        A step is stuck if its caught error is replayed, and no later call of the step has replaced that error.
 
         There is no advice while any step's error is uncaught. If `error` is given, there is advice only if `error` was raised
         while the task handled the saved error.
@@ -238,7 +239,7 @@ class Errors:
         return f"the step {step!r} is not repeated, because the job went on after its error: {retry_from(step)}"
 
     def close(self) -> None:
-        """Free the task's variables, to which errors refer."""
+        """Drop the errors, whose tracebacks keep the task's variables alive."""
         self._open, self._caught = [], []
 
     def _save(self, error: _Error) -> None:

@@ -37,19 +37,19 @@ from rota.tasks.steps.children import Children, children_of
 from rota.tasks.steps.methods import Timeout
 
 _FIELD = "field "
-"""Begins the keys of a saved gather that name the fields in its arguments."""
+"""In a saved gather, the prefix of each key that names a field of the arguments."""
 _RUNNING_POLL = 0.01
 
 
 class GatherFailed(JobFailed, Abandon):
-    """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would find the same."""
+    """A job of a `gather` did not succeed. Uncaught, this fails the job at once: another attempt would fail the same way."""
 
     __module__ = "rota.execution.steps"  # stored failures have this path
 
 
 @dataclass
 class Gather:
-    """The arguments of a gather, which may look at its jobs several times."""
+    """The arguments of one call of `gather`. They are kept between the polls of its jobs."""
 
     task: object
     calls: Iterable[Sequence[Any]]
@@ -96,7 +96,7 @@ class Gathers:
         fail_fast = check_flag("fail_fast", gather.fail_fast)
         children = children_of(gather.task, run.client)
         deadline = self._waits.deadline(gather.timeout)
-        # Such a gather may end before all its jobs have finished, so it saves a wait with a deadline.
+        # With `fail_fast` or a timeout, a gather may end before all its jobs have finished, so it saves a wait with a deadline.
         listens = fail_fast or gather.timeout is not None
         if listens:
             deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
@@ -144,7 +144,7 @@ class Gathers:
             return [children.result(links[at]) for at in positions]
 
     def _advice(self, name: str, failed: Link) -> str:
-        """Name the remedy if a plain retry would not repeat this job of a gather."""
+        """Return advice to append to the error if a plain retry would not repeat the failed job, or else an empty string."""
         # Reads at most one link of a name, to test whether such a link exists.
         links = partial(self._run.reader().links, self._run.job.id, 1)
         if not is_missing(failed) and links(name + AT_MOST_ONCE):
@@ -215,7 +215,7 @@ class Gathers:
         """Return the suspension of a gather without a deadline.
 
         With several branches, the job must not stay suspended until the jobs of all its gathers have finished. It therefore
-        listens, if the store supports signals.
+        listens for wake-ups like a wait for a signal, if the store supports signals.
         """
         if self._replay.is_concurrent:
             with suppress(NotSupported):
@@ -224,7 +224,7 @@ class Gathers:
         return Suspend(0, reason, parked=True)
 
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
-        """Enqueue the calls again whose jobs a manual retry found pruned or deleted, and return how many.
+        """Enqueue a new job for each call whose job a manual retry found pruned or deleted. Return the number of new jobs.
 
         Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
         """
@@ -252,7 +252,7 @@ class Gathers:
         values = children.values(calls)
         fields = _pop_field_names(keys)
         advice = "compute the calls in a step, so that every run has the same"
-        if not keys:  # earlier releases saved only the number
+        if not keys:  # older Rota versions saved only the number of jobs
             match = Match(list(range(len(values)))) if len(values) <= count else None
         elif keys.pop(f"task {children.task}", None) is None:  # the saved gather is of another task
             match = None

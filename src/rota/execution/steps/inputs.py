@@ -1,4 +1,4 @@
-"""What a step's function is called with, and whether a failed call can have changed or consumed that."""
+"""What a step's function is called with, and whether a failed call may have changed or consumed those inputs."""
 
 from __future__ import annotations
 

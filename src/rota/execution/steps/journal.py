@@ -51,7 +51,7 @@ def _tag(stored: str) -> str:
 
 
 class Journal:
-    """Entries are written in the order in which they were added, by the first caller of `flush`."""
+    """A job's saved entries, and a queue of new entries. `flush` writes the queue in order, one caller at a time."""
 
     def __init__(self, run: Run, before_write: Callable[[], None]) -> None:
         self._run = run
@@ -107,8 +107,9 @@ class Journal:
         return None
 
     def fields(self, name: str, required: str, kind: str) -> dict[str, int]:
-        """Return the saved fields of a wait. Fail the job if the field `required` is missing. `kind` names the wait in the
-        error.
+        """Return the saved fields of a wait. Fail the job if the field `required` is missing.
+
+        `kind` is the word for the wait in the error message.
         """
         fields: dict[str, int] = {}
         with suppress(msgspec.MsgspecError):
@@ -175,7 +176,7 @@ class Journal:
         return self._written < self._last_warning
 
     def went_on_after(self, name: str) -> bool:
-        """Return whether the task can have got the outcome of the wait with this stored name.
+        """Return whether the task may already have received the outcome of the wait with this stored name.
 
         Among concurrent steps, a mark records that the wait has ended. Otherwise the evidence is a later saved step.
         """
@@ -189,7 +190,7 @@ class Journal:
         return self.last_progress() not in (None, name)
 
     def last_progress(self, before: str | None = None) -> str | None:
-        """Return the stored name of the latest step or wait. Pass the latest name as `before` to get the one before it."""
+        """Return the stored name of the latest step or wait. The entry with the stored name `before` is left out."""
         with self._run.lock:
             return next((each for each in reversed(self.saved) if _tag(each) in _PROGRESS and each != before), None)
 
@@ -199,7 +200,7 @@ class Journal:
         The links may have been written after this run's claim, so the claim is checked first.
         """
         self._run.check_claim()
-        # If the task went on, a later entry in the read set already vouches for these links.
+        # If the task went on, a later entry in the read set already proves that the store has these links.
         if not self.went_on_after(name):
             self._run.read_set.add(links)
 
@@ -285,7 +286,7 @@ class Journal:
             run.suspension = run.suspension or suspend  # even if the task abandons the gather
 
     def _count_progress(self) -> None:
-        """The job has a new step, so its attempts count from this one."""
+        """Note that the job has saved a new step, and make the running attempt count as the job's first."""
         attempt = self._run.attempt
         self.has_progressed = True
         # The attempts are reset only if this run has reached the last step of the earlier runs. A job whose step names differ

@@ -33,7 +33,7 @@ _advised_tasks: WeakKeyDictionary[Openable, set[str]] = WeakKeyDictionary()
 
 
 def guess_for(attempt: Owner, resource: Openable, value: object) -> ResourceGuess | None:
-    """Return `None` unless the value is a connection or a session."""
+    """Return a `ResourceGuess` if the resource's value is a connection or a session, or else `None`."""
     return None if adapter_class(value) is None else ResourceGuess(attempt, resource, value)
 
 
@@ -85,7 +85,7 @@ class Enclosing:
 
         Whatever is saved next must not outlive a rollback of that transaction.
         """
-        self._gave_way = False
+        self._ended_for_commit = False
         """Whether the run has ended before a wait, so that the `joined` resource can commit."""
         self._at_risk: dict[str, list[str]] = {}
         """By resource or context, the steps that may have written in it, although Rota saw no evidence of a write."""
@@ -97,7 +97,7 @@ class Enclosing:
         """Note a new step, and the resources in whose open transactions it is not saved."""
         self.has_new_step = True
         task = self.run.attempt.task
-        if self.run.client.app.eager:  # it runs a job once
+        if self.run.client.app.eager:  # eager mode runs a job only once
             return
         for resource in set(used) - self._warned:
             self._warned.add(resource)
@@ -146,7 +146,7 @@ class Enclosing:
     async def before_new_wait(self, call: Call) -> None:
         """End the run if a resource must commit its steps before the wait is saved, or warn of other writes."""
         if self.joined is not None:
-            self._gave_way = True
+            self._ended_for_commit = True
             raise Suspend(0, "commits its steps before it waits")
         scope = self.run.innermost_scope()
         for resource, (value, *_) in (scope.enclosing() | scope.resources()).items():
@@ -165,7 +165,7 @@ class Enclosing:
 
         Every later run would end at the same place.
         """
-        if self._gave_way and self.joined is not None and self.run.stopped is None:
+        if self._ended_for_commit and self.joined is not None and self.run.stopped is None:
             resource, step = self.joined
             self.journal.find_committed()
             if self.journal.value(step) is None:
@@ -176,13 +176,13 @@ class Enclosing:
                     )
 
     def _warn(self, message: str) -> None:
-        """Unlike `Journal.warn`, this needs no write while the task runs."""
+        """Log a warning and add it to the attempt. Unlike `Journal.warn`, this needs no write while the task runs."""
         log.warning("job %s (%s): %s", self.run.job.id, self.run.job.task, message)
         self.run.attempt.warn(message)
 
 
 class StepResources:
-    """The resources of one call of a step's function: its own, and its use of those around it."""
+    """Tracks the resources that one call of a step's function opens, and the enclosing resources that the call uses."""
 
     def __init__(self, enclosing: Enclosing, call: Call, scope: StepScope, own: ResourceScope) -> None:
         self._enclosing = enclosing

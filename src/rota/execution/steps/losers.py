@@ -56,7 +56,7 @@ class Losers:
                 call.is_forsaken = partial(self._is_forsaken, call)
 
     def leave(self, call: Call, *, cancelled: bool) -> None:
-        """Call it at the end of every step and wait."""
+        """Note that a call has ended, which may make other waits losers. Call this at the end of every step and wait."""
         with self._run.lock:
             if call.waits and self._waits.get(call.step) is call:
                 del self._waits[call.step]
@@ -79,12 +79,12 @@ class Losers:
                 return
             for wait, is_cancelled in self._is_cancelled.items():
                 marks = next(number for number in count() if cancel_mark(wait, number) not in saved)
-                is_marked_cancelled = marks % 2 == 1  # the marks alternate between giving up and taking up again
+                is_marked_cancelled = marks % 2 == 1  # the marks alternate between "cancelled" and "called again"
                 if wait in saved and is_marked_cancelled != is_cancelled:
                     self._journal.add_due(cancel_mark(wait, marks), "{}")
 
     def warn_if_forsaken(self, call: Call) -> None:
-        """Call it when a wait returns a new outcome."""
+        """Warn if a wait has taken a message that nothing awaits. Call this when a wait returns a new outcome."""
         if call.is_forsaken():
             self._journal.warn(
                 f"the wait {call.step!r} lost a race, was not cancelled, and took a message that nothing awaits: cancel the "

@@ -27,9 +27,12 @@ _REPLAY_PAUSE = 0.025
 _PAUSE = 0.002
 """Like `_REPLAY_PAUSE`, for a new outcome. It is shorter because new steps rarely end at the same moment."""
 _HOLD, _HOLD_POLL = 1.0, 0.005
-"""Seconds after the last step for which a forsaken waiter is held, and between its polls."""
+"""A waiter whose outcome nothing awaits is held for `_HOLD` seconds after the last step, and polls every `_HOLD_POLL`."""
 _MAX_YIELDS = 100
-"""How often a waiter yields to the job's other coroutines. One may spin for ever, and uvloop hides whether any is ready."""
+"""The most times that a waiter yields to the job's other coroutines.
+
+The limit is needed because a coroutine may spin for ever, and uvloop hides whether any coroutine is ready.
+"""
 
 
 class Goal(Enum):
@@ -73,7 +76,7 @@ class Order:
         self._positions = dict(events)
         self._heap: list[tuple[Position, str]] = []
         self._expected: set[str] = set()
-        """The events that later ones wait for."""
+        """The events that must pass before any later event can."""
         self._saved = set(events)
         self._saved_left = 0
         """How many of the expected events come from earlier runs."""

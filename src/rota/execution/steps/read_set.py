@@ -29,7 +29,7 @@ class ReadSet:
         self._joined: set[Link] = set()
         """The steps that were written in the task's transactions. Only the task knows whether a transaction has committed."""
         self._server: int | None = None
-        """The last result of `server_start`, which changes when another server takes over."""
+        """The last result of `server_start`, which changes at a failover."""
         self.is_lost = False
         """Whether the store was found to lack a part of the read set."""
 
@@ -41,7 +41,7 @@ class ReadSet:
         return Link(self._job, name, 0, outcome=State.SUCCEEDED)
 
     def links(self) -> list[Link]:
-        """Return all that the run may build on, including steps whose transaction has rolled back."""
+        """Return all the links that the run may depend on, including steps whose transaction has rolled back."""
         with self._lock:
             return [*self._known, *self._joined]
 
@@ -97,7 +97,7 @@ class ReadSet:
         return result is Appended.SAVED
 
     def holds(self, *, joining: bool = False) -> bool:
-        """Ask the store whether it still has the read set. With `joining`, the task's transaction is open and gets a step."""
+        """Ask the store whether it still has the read set. `joining` means that a step is about to join a transaction."""
         known = self.known()
         if self._keeps_joined(joining=joining) and not has_links(self._store().links, known):
             self.is_lost = True

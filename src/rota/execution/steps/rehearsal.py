@@ -1,4 +1,7 @@
-"""`Rehearsal`: ends a run that only replays its saved steps, once it has reached the last of them."""
+"""`Rehearsal`: ends a rehearsal once it has reached the last saved step.
+
+A rehearsal is a run that only replays a job's saved steps. It calls no step's function and writes nothing.
+"""
 
 from __future__ import annotations
 
@@ -78,7 +81,7 @@ class Rehearsal:
         await self._hold(call, f"began the new step {call.step!r}")
 
     async def look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Check a wait against what is saved. Return its outcome only if an earlier run got the outcome, or else end there."""
+        """Check a wait against what is saved. Return its outcome if an earlier run got that far. Otherwise end the run."""
         if stored in self._journal.saved:
             went_on = self._went_on_after(stored)
             try:
@@ -95,7 +98,7 @@ class Rehearsal:
         return await self._hold(call, f"came to the wait {call.step!r}, at which the rehearsal ends")
 
     def _went_on_after(self, stored: str) -> bool:
-        """Like `Journal.went_on_after`, but a caught error after the wait counts too, although it is no progress."""
+        """Like `Journal.went_on_after`, but a caught error after the wait counts too, although it is not progress."""
         state = self._journal.replay_state
         if stored in state.unordered:
             position = state.events[TOP].get(stored)

@@ -3,6 +3,8 @@
 The order consists of events, such as the beginning (`began`) and the end (`ended`) of a try of a step. A `Mark` is a journal
 entry that records facts about the order. A mark with the step name "" describes the whole run. `rota.rules.steps.replay`
 defines events and marks.
+
+A "try" is one call of a step by the task. A call has its "turn", and may return, once all the earlier events have passed.
 """
 
 from __future__ import annotations
@@ -39,7 +41,7 @@ class Replay:
         self._journal = journal
         self._strict = strict
         self._orders: dict[str, Order] = {}
-        """By scope. The steps inside one step have an order of their own."""
+        """The order of each scope. The top level of the task is one scope, and the steps inside each step form another."""
         self.loading: set[Call] = set()
         """The calls that wait for the saved steps to be read."""
         self._saw_other_flow = False
@@ -57,7 +59,7 @@ class Replay:
 
     @property
     def is_concurrent(self) -> bool:
-        """Whether steps have been called concurrently, in this run or in an earlier run, which then saved `seconds`."""
+        """Whether steps have been called concurrently, in this run or an earlier one. Only such a run saves `seconds`."""
         return self._saw_other_flow or self._journal.replay_state.seconds is not None
 
     @property
@@ -105,7 +107,7 @@ class Replay:
                 order.passed(stored)
             call.before = order.head()
             if has_error and call.ended in replay_state.unordered and replay_state.seconds is None:
-                self.leave(call)  # an earlier release saved it later than it was raised
+                self.leave(call)  # an older Rota version saved the error later than it was raised
 
     async def before_new(self, call: Call) -> None:
         """Wait until a step without a saved outcome may begin.
@@ -124,15 +126,18 @@ class Replay:
         if not follows_retry or was_overtaken or call.flow is self._run.attempt.thread_or_task:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
             return
-        # The step begins early. It could be the loser of a race, which would now win, so a skipped step fails the job from here
-        # on.
+        # The step begins early, so it might win a race that it would otherwise lose. The replay therefore becomes strict: from
+        # now on, a skipped step fails the job.
         with self._run.lock:
             if not self._journal.replay_state.strict:
                 self._journal.replay_state.strict = True
                 self._journal.mark("", Mark(strict=True))
 
     async def before_end(self, call: Call, what: str) -> None:
-        """Wait for the run to reach all saved steps. `what` is how it ends, such as "returned", for reporting skipped ones."""
+        """Wait until the run has reached all the saved steps.
+
+        `what` says how the run ends, such as "returned". It appears in the report of skipped steps.
+        """
         await self._wait(call, Goal.REPLAYED, what)
 
     @contextmanager
@@ -193,7 +198,7 @@ class Replay:
             self._journal.add(name, text, children)
 
     def ended(self, call: Call, error: FailedTry | None = None) -> str | None:
-        """Record where a try has ended without a value in the journal. Return the mark's name, if it needs one."""
+        """Record where a try has ended without a value in the journal. Return the mark's name, if one is queued."""
         with self._run.lock:
             if not self.is_concurrent:
                 return None
@@ -270,7 +275,7 @@ class Replay:
         listed = f"{noun} {names}{more}"
         if not self._warned:
             self.depart(f"the task skipped the saved {listed} before it {what}", steps[0])
-        self._warned = self.is_concurrent  # a lost order may skip at every step
+        self._warned = self.is_concurrent  # report once, because a run that is out of order may skip at every step
 
     def _order(self, scope: str) -> Order:
         if scope not in self._orders:
@@ -298,7 +303,7 @@ class Replay:
         others = {event: before for event, before in self._began.items() if event != own or before}
         self._began = {}
         seconds = replay_state.seconds
-        # `timeout` derives from the saved duration, which is saved again only when this run has outlasted that allowance.
+        # `timeout` allows `2 * seconds + 1` for the saved duration. A run that has taken longer saves its own duration.
         if others or seconds is None or 2 * seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
             replay_state.seconds = max(replay_state.seconds or 0.0, self._began_at)
             self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=others))
@@ -354,12 +359,12 @@ class Replay:
                 return min(pause, left)
             if self._shortened_timeout is None and self._run.expects_call(since):
                 return pause
-            self._shortened_timeout = min(self.timeout_from(since) / 2, 1.0)  # so that a run that has lost the order still ends
+            self._shortened_timeout = min(self.timeout_from(since) / 2, 1.0)  # so that a run that is out of order still ends
             self.check_skipped(call.scope, what)
         return pause
 
     def timeout_from(self, since: float) -> float:
-        """Return how long the run waits for a saved step from this time on."""
+        """Return how many seconds after `since` the run stops waiting for the task to call a saved step."""
         if self._shortened_timeout is not None:
             return self._shortened_timeout
         deadline = self._run.deadline

@@ -119,11 +119,11 @@ class Call:
     was_begun: bool = False
     """Whether this try's function has been called, in this run or an earlier one."""
     halted: bool = False
-    """Whether a step inside it has ended the run."""
+    """Whether a step inside this call has ended the run."""
     has_inner: bool = False
-    """Whether its function has called a step or a wait."""
+    """Whether the step's function has called a step or a wait."""
     is_over: bool = False
-    """Whether it has returned or raised."""
+    """Whether the call has returned or raised."""
     over_at: Micros | None = None
     """For a sleep or a timeout that is over, its deadline."""
     arrival: Micros | None = None
@@ -131,7 +131,7 @@ class Call:
     stored: str = ""
     """For a wait, the stored name of its beginning."""
     cancellations: int = 0
-    """How many earlier calls of that wait the task has cancelled in this run."""
+    """For a wait, how many of its earlier calls the task has cancelled in this run."""
     may_settle: bool = True
     """Whether the wait may store its outcome. In a race, only the winner does."""
     has_message: bool = False
@@ -169,7 +169,7 @@ class Call:
 
 
 running_step: ContextVar[Call | None] = ContextVar("rota_steps", default=None)
-"""The call whose function is running here."""
+"""The call whose function is running in the current context."""
 
 
 class StepFailure(NamedTuple):
@@ -177,7 +177,7 @@ class StepFailure(NamedTuple):
 
     failure: Failure
     is_new: bool
-    """Whether this run has caused it."""
+    """Whether the error was raised in this run."""
 
 
 class Rehearsed(NamedTuple):
@@ -206,7 +206,7 @@ def _belongs_to_ended_step(context: Context) -> bool:
 
 
 class Run:
-    """Shared by the parts of `Steps`. Thread-safe."""
+    """The state of one execution of the task function, which all the parts of `Steps` share. Thread-safe."""
 
     def __init__(self, attempt: StepAttempt, rehearsed: Rehearsed | None = None) -> None:
         self.rehearsed = rehearsed
@@ -229,7 +229,7 @@ class Run:
         self.wants_replay = False
         """Whether this process must run the task again: a `watched` class has appeared, or an eager job retries a step."""
         self.codecs: dict[object, Signature] = {}
-        """By step function. Reading its annotation costs more than replaying the step."""
+        """A cache of codecs by step function. Reading a function's annotation costs more than replaying the step."""
         self._began = monotonic()
         self._thread = SerialThread("rota-steps")
 
@@ -240,12 +240,12 @@ class Run:
 
     @property
     def halt(self) -> Halt | Suspend | None:
-        """What ends this run, whether or not the task function let it pass."""
+        """The exception that ends this run, even if the task function has caught the exception."""
         return self.stopped or self.suspension
 
     @property
     def seconds(self) -> float:
-        """How long the run has used steps."""
+        """The seconds since the run began to use steps."""
         return monotonic() - self._began
 
     @property
@@ -258,7 +258,7 @@ class Run:
         return attempt.deadline
 
     def latest_end(self, since: float) -> float | None:
-        """Return when a wait that began at this time must end, to leave time for suspending the job before it times out."""
+        """Return when waiting that began at `since` must end, to leave time for suspending the job before it times out."""
         if (deadline := self.deadline) is None:
             return None
         left = deadline - since
@@ -266,11 +266,11 @@ class Run:
         return deadline - min(left / 2, reserve)
 
     def is_patient(self, since: float) -> bool:
-        """Return whether the run still waits for a branch that has been busy outside steps since this time."""
+        """Return whether the run still waits for a branch that has been busy outside steps since the time `since`."""
         return monotonic() < min(since + _BUSY_SECONDS, self.latest_end(since) or math.inf)
 
     def expects_call(self, since: float) -> bool:
-        """Return whether a busy branch may yet make the call for which the run has waited since this time."""
+        """Return whether a busy branch may yet make the call for which the run began to wait at `since`."""
         with self.lock:
             return self.is_patient(since) and self.activity.may_call()
 
@@ -324,11 +324,11 @@ class Run:
 
     def persist(self, write: Callable[[], bool]) -> None:
         """Repeat a write until the store accepts it, or end the run. `write` returns false if the store refuses it."""
-        began = locked_since = monotonic()
+        began = readable_since = monotonic()
         wait = 0.05
         while True:
             try:
-                held = write()
+                is_accepted = write()
                 break
             except SchemaMismatch as error:
                 self.fail(error)
@@ -337,19 +337,19 @@ class Run:
                     self.stop(error)
                 # The shorter limits apply only while the store can be read. During an outage, only `_OUTAGE_SECONDS` applies.
                 if not self._is_readable():
-                    locked_since = monotonic()
+                    readable_since = monotonic()
                 patience = _REJECTED_SECONDS
                 if isinstance(error, StoreUnavailable):
                     patience = -math.inf if error.for_good else _SAVE_SECONDS
-                if monotonic() >= min(locked_since + patience, began + _OUTAGE_SECONDS):
+                if monotonic() >= min(readable_since + patience, began + _OUTAGE_SECONDS):
                     self.fail(error)
             time.sleep(wait)
             wait = min(wait * 2, 1.0)
-        if not held:
+        if not is_accepted:
             self.lose()
 
     def check_read_set(self, *, joining: bool = False) -> None:
-        """End the run if the store has lost what it builds on."""
+        """End the run if the store has lost links that the run depends on."""
         if not self.read_set.holds(joining=joining):
             self.diverge()
 
@@ -363,8 +363,8 @@ class Run:
     def check_claim(self) -> None:
         """End the run if a later claim of the job may have replaced what the run has just read. Call this after a read.
 
-        For example, the later claim may have continued the job as new. The store is asked only if the worker cannot vouch for
-        its own claim.
+        For example, the later claim may have continued the job as new. The store is asked only if the worker is not sure that
+        its own claim is still valid.
         """
         attempt = self.attempt
         if not attempt.may_be_overtaken:
@@ -395,7 +395,7 @@ class Run:
         self.stopped = Halt(str(error), error)
 
     def check_classes(self) -> None:
-        """Call it before the run does anything new."""
+        """End the run if the class of a replayed error has appeared. Call this before the run does anything new."""
         if self.watched:
             self.notice_new_classes()
             if self.stopped is not None:
@@ -441,12 +441,12 @@ class Run:
         self.stop()
 
     def diverge(self) -> NoReturn:
-        """End the run, because the stored steps differ from those that it knows. The next run goes on from the stored steps."""
+        """End the run, because the store's steps differ from the run's. The next run continues from the store's steps."""
         self.attempt.diverge()
         self.stop()
 
     def fail(self, error: Exception) -> NoReturn:
-        """End the run with an error that the task must not mistake for one of a step's function."""
+        """End the run with this error. It is wrapped in `Halt`, so that the task cannot mistake it for a step's own error."""
         self.stopped = self.stopped or Halt(str(error), error)
         raise self.stopped from error
 
@@ -467,7 +467,7 @@ class Run:
 
 
 class _Patient:
-    """Repeats the calls to a store while that is unavailable, until the attempt must stop."""
+    """Wraps a store, and retries each call while the store is unavailable, until the attempt must stop."""
 
     def __init__(self, store: WorkflowStore, attempt: StepAttempt) -> None:
         self._store = store

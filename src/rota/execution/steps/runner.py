@@ -1,4 +1,9 @@
-"""`Steps`: takes each call of a step through the journal, the replay order and the saved errors."""
+"""`Steps`: runs or replays each step and wait that a task calls.
+
+A "run" is one execution of the task function. A "wait" is a sleep, a gather, or a wait for a signal or message. A "branch" is
+an asyncio task or a thread of the job. The journal holds what the job has saved. Concurrent calls return one at a time, each in
+its "turn", so that a replay can repeat their order.
+"""
 
 from __future__ import annotations
 
@@ -310,11 +315,11 @@ class Steps:
 
     @property
     def halt(self) -> Halt | Suspend | None:
-        """What ends this run, whether or not the task function let it pass."""
+        """The exception that ends this run, even if the task function has caught the exception."""
         return self._run.halt
 
     def last_halt(self) -> Halt | Suspend | None:
-        """Like `halt`, once the task function has ended."""
+        """Like `halt`, but a suspension lasts only until the earliest wait is due. Call this after the task function ends."""
         return self._branches.last_halt()
 
     def fail(self, error: Exception) -> None:
@@ -324,7 +329,7 @@ class Steps:
                 self._run.fail(error)
 
     def check_nothing_skipped(self) -> None:
-        """Call it before the task completes its job in a transaction."""
+        """Report the saved steps that the task has skipped. Call this before the task completes its job in a transaction."""
         self._run.check_classes()
         if self._run.attempt.task.strict_steps:
             self._journal.load()
@@ -332,18 +337,21 @@ class Steps:
             self._replay.check_skipped(TOP, "finished")
 
     def check_read_set(self) -> None:
-        """Call it before the task completes its job in a transaction. It blocks."""
+        """End the run if the store has lost data that the run depends on. It blocks.
+
+        Call this before the task completes its job in a transaction.
+        """
         if self._run.read_set:
             self._run.check_read_set()
 
     def before_transaction(self) -> None:
-        """Call it before the task opens its own transaction."""
+        """Copy the read set for `completion_steps` to check. Call this before the task opens its own transaction."""
         if self._continuations.args is not None:
             self._run.abandon("the task opens its transaction after continue_as_new: move that work into a step before it")
         self._known = self._run.read_set.known()
 
     def before_completion(self) -> None:
-        """Make the checks of a task that has returned, while its transaction can still roll back. It blocks."""
+        """Run the final checks after the task has returned, while its transaction can still roll back. It blocks."""
         self._run.check_classes()
         call = Call("", None, blocking=True)
         self._run.has_ended = True
@@ -362,16 +370,16 @@ class Steps:
             self._run.check_appended((yield from close_steps(*self._run.claim, self._known, entries)))
 
     async def finish(self, error: BaseException | None, *, blocking: bool) -> Continuation | None:
-        """Write what is left when the task function has returned or raised. A failure of this work is kept in `halt`.
+        """Write the remaining entries and stream items after the task function has ended. A failure is kept in `halt`.
 
         Returns the continuation if the task has asked for one. The continuation applies only if there is neither an `error` nor
         such a failure.
         """
         run, call = self._run, Call("", None, blocking)
-        # `finishing`, below, means that the job's success may already be in the task's transaction.
         stream_numbers: tuple[tuple[str, int], ...] = ()
         stream_mark: str | None = None
         run.has_ended = True
+        # `finishing` means that the job's success may already be in the task's transaction.
         if not run.attempt.finishing:
             run.notice_new_classes()
         try:
@@ -398,7 +406,7 @@ class Steps:
         if run.read_set and not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
             if blocking or error is None:
                 await run.io(call, self._check_end)
-            else:  # a pause would let the task's other coroutines go on after its error
+            else:  # awaiting the check would let the task's other coroutines go on after its error
                 run.attempt.build_on(run.read_set.links(), in_doubt=False)
         return self._continuations.prepare(stream_numbers, stream_mark)
 
@@ -412,7 +420,7 @@ class Steps:
             await run.io(call, self._journal.flush)
 
     def with_step_failure(self, outcome: Outcome) -> Outcome:
-        """Let the store know if the job is suspended while a step waits for its next attempt."""
+        """Return the outcome, with a step's error added if the job is suspended while that step waits for its next attempt."""
         if not isinstance(outcome, Snoozed):
             return outcome
         failures = list(self._run.retrying.values())
@@ -473,7 +481,8 @@ class Steps:
     async def _arrive(self, call: Call, stored: Callable[[], str | None], *, locked: bool = False) -> StoredError | None:
         """Save the errors that the task has caught, find the call's position, and return its saved error.
 
-        If the task has `locked` the store, the errors are saved with the next step.
+        `stored` returns the stored name of the call's value or wait, if that is saved. `locked` means that the task's
+        transaction keeps the store's own connection from writing. The caught errors are then saved with the next step.
         """
         run, journal = self._run, self._journal
         await self._branches.admit(call)
@@ -483,19 +492,20 @@ class Steps:
                 await run.io(call, journal.load)
             finally:
                 self._replay.loading.remove(call)
-        # Postponed steps may have committed by now. That matters if this call repeats one, or to reset the job's attempts.
+        # The task's transaction may have committed its postponed steps by now. A call that repeats such a step must know that.
+        # After the job's first attempt, a committed step also resets the count of attempts.
         if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
         with run.lock:
-            due = self.errors.note(call)
+            must_flush = self.errors.note(call)
             call.tries = self.errors.tries[call.step]
             self._replay.arrive(call, stored())
             journal.reached(call.step)
             error = self.errors.stored(call)
             call.has_arrived = True
             call.is_locked = locked
-        if (due or call.outer is not None) and not locked and journal.unwritten():
+        if (must_flush or call.outer is not None) and not locked and journal.unwritten():
             await run.io(call, journal.flush)
         return error
 
@@ -581,7 +591,7 @@ class Steps:
         return new.value
 
     async def _park(self, call: Call, suspend: Suspend) -> None:
-        """Hold a step between two attempts, as a sleep is held."""
+        """Block a step until its next attempt, like a sleep. If the step cannot be parked, raise `suspend` at once."""
         if not self._may_park(call):
             raise suspend
         await self._branches.park(call, suspend)
@@ -601,7 +611,7 @@ class Steps:
     async def _await_cancellation(self, call: Call, seconds: float = 0.0) -> None:
         """Replay a call that the task cancelled in an earlier run, by waiting until the task cancels it again.
 
-        Returns if no cancellation comes in time. `seconds` is added to the usual timeout.
+        Returns if no cancellation comes in time. `seconds` is added to `Replay.timeout`.
         """
         left = self._replay.timeout + seconds
         since = monotonic()
@@ -610,7 +620,7 @@ class Steps:
                 began = monotonic()
                 await sleep(0.25)
                 slept = monotonic() - began
-                if self._replay.is_next(call):  # the time behind earlier events does not count
+                if self._replay.is_next(call):  # the timeout runs only while it is this call's turn
                     left -= slept
 
     def _replayed(self, call: Call, codec: Signature, saved: StoredError | tuple[str, str]) -> Any:
@@ -619,7 +629,7 @@ class Steps:
         return decode_value(self._run, codec, *saved)
 
     def _raise_again(self, call: Call, saved: StoredError) -> NoReturn:
-        self._free_block()
+        self._free_replayed_names()
         self.errors.raise_again(call, saved)
 
     async def _save(self, call: Call, scope: StepScope, resources: StepResources, codec: Signature, value: object) -> Any:
@@ -647,7 +657,11 @@ class Steps:
         blocking: bool = False,
         runs_task_code: bool = False,
     ) -> T:
-        """Return the outcome of a sleep, gather or signal, or suspend the job. `stored` is the name of its beginning."""
+        """Return the outcome of a sleep, gather or signal, or suspend the job.
+
+        `stored` is the stored name of the journal entry that begins the wait. `look` polls the wait once. With
+        `runs_task_code`, each poll runs in a new thread.
+        """
         run, replay = self._run, self._replay
         await self._losers.make_way(check_name("step", name), blocking=blocking)
         with self._using(name, blocking=blocking, waits=True) as call:
@@ -658,13 +672,13 @@ class Steps:
             self._replayed_in_block.clear()
             is_for_signal = stored != name  # a sleep or a gather is stored under the step's own name
             in_other_asyncio_task = not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
-            races = is_for_signal and in_other_asyncio_task
+            may_race = is_for_signal and in_other_asyncio_task
             # A wait in a race stays cancellable, because the task may cancel the loser and receive its signal later.
-            saved_turn = replay.turn if races else self._saved_turn
+            saved_turn = replay.turn if may_race else self._saved_turn
             error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
-            if call.event is not None and replay.is_superseded(call):  # the outcome is that of a later call
+            if call.event is not None and replay.is_superseded(call):  # the saved outcome belongs to a later call
                 await self._await_cancellation(call)
-            call.may_settle = not races or call.event is not None
+            call.may_settle = not may_race or call.event is not None
             if error is not None:
                 await saved_turn(call)
                 self._raise_again(call, error)
@@ -676,7 +690,7 @@ class Steps:
             except (GatherFailed, SignalTimeout) as failure:
                 if call.event is None:
                     await self._branches.win(call)
-                self._free_block()
+                self._free_replayed_names()
                 self.errors.raised(call, failure, _with_outcomes(failed_try(failure), call))
                 await replay.turn(call)
                 raise
@@ -684,7 +698,7 @@ class Steps:
             # which is saved before the task sees the outcome.
             if call.event is not None and not call.is_placed:
                 await saved_turn(call)
-            elif replay.is_concurrent and (races or stored not in self._journal.replay_state.unordered):
+            elif replay.is_concurrent and (may_race or stored not in self._journal.replay_state.unordered):
                 if not call.is_placed:
                     await self._branches.win(call)
                     replay.ended(call)
@@ -737,7 +751,7 @@ class Steps:
             self._replay.look(call)
 
     def _may_park(self, call: Call) -> bool:
-        """Return whether a wait may be parked. A wait that blocks the event loop or is in a transaction would block others."""
+        """Return whether a wait may be parked. On a blocked event loop or in a transaction, it would stall other branches."""
         if call.blocking and running_loop() is not None:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
@@ -806,7 +820,7 @@ class Steps:
             if self._run.attempt.is_stopped_by(error):
                 self._run.stop(error)
             if not (call.halted and self.halt):
-                self._free_block()
+                self._free_replayed_names()
                 self.errors.raised(call, error)
                 raise
         finally:
@@ -826,7 +840,7 @@ class Steps:
             yield
         except BaseException as error:
             if is_cancellation(error) and call.has_arrived and (not attempt.interrupted or attempt.stops_for_good):
-                self._free_block()
+                self._free_replayed_names()
                 if (stored := self.errors.stored(call)) is not None:
                     self.errors.replayed(call, error, stored)
                 else:
@@ -835,7 +849,7 @@ class Steps:
                     self.errors.raised(call, error, FailedTry(CANCELLED, "", cancelled=not attempt.interrupted))
             raise
 
-    def _free_block(self) -> None:
+    def _free_replayed_names(self) -> None:
         """Free the names of the steps that were replayed in a transaction.
 
         Called when a step raises, because the task may then repeat the whole transaction.

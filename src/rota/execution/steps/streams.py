@@ -25,7 +25,7 @@ from rota.tasks.streams import StoredItem, decode_item
 MAX_PAYLOADS = 10
 """A job's streams may be this many times as large as `max_payload`."""
 _ITEM_SIZE = 100
-"""The bytes that an item counts besides its value."""
+"""The bytes of overhead that each item counts against the limit."""
 _MAX_BATCH = 1_000
 _INTERVAL = 0.025
 """Seconds between writes. The first item after a pause is written at once."""
@@ -67,8 +67,8 @@ class Streams:
     def continuation(self) -> tuple[tuple[tuple[str, int], ...], str | None]:
         """Return the values for `Continuation.streams` and `Continuation.mark`. It blocks.
 
-        The first has the item numbers at the previous continuation, and the second has the present position. Readers may lag,
-        so items are deleted one continuation later.
+        `streams` has each stream's last item number at the previous continuation. `mark` has the present position. Readers may
+        lag, so items are deleted one continuation later.
         """
         self.flush()
         with suspended_if_unavailable():
@@ -88,7 +88,7 @@ class Streams:
         return run.read_set.write(items[-1], lambda store, known: store.append_links(*run.claim, known, items, False))
 
     def emit(self, name: str, value: object, call: Call | None) -> None:
-        """`call` is the step in which the item is emitted."""
+        """Buffer an item of the stream `name`. `call` is the step that emits the item, or `None` outside steps."""
         run = self._run
         text = encode_value(value, f"the item of the stream {check_name('stream', name)!r}", run.client.max_payload)
         if run.attempt.ended is not None:
@@ -131,7 +131,7 @@ class Streams:
 
 
 class StreamWriter:
-    """Numbers the items itself, so that repeating a write changes nothing. Thread-safe."""
+    """Buffers and writes a job's items. It numbers the items itself, which makes each write idempotent. Thread-safe."""
 
     def __init__(self, job: Claimed, last: Sequence[Link], limit: int, write: Callable[[Sequence[Link]], bool]) -> None:
         """`last` has the last stored item of each stream. `write` returns false if the store refuses the items."""

@@ -24,7 +24,10 @@ _REFUSED_COMMITS = ("23", "40")
 
 
 class StepTransaction:
-    """The scope of one call of a step's function, and the record for its transaction. Implements `Record`."""
+    """The resource scope of one call of a step's function. Implements `Record`.
+
+    If the function opens a transaction, this object saves the step in that transaction.
+    """
 
     def __init__(self, run: Run, streams: Streams, call: Call, *, in_block: bool) -> None:
         self._run = run

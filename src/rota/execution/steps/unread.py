@@ -42,9 +42,9 @@ class Unread:
 
     def __init__(self) -> None:
         self.signals: dict[str, tuple[object, str]] = {}
-        """By step."""
+        """The type and the wait, by step name."""
         self.messages: dict[str, tuple[object, str]] = {}
-        """By name."""
+        """The type and the wait, by message name."""
 
     def check(self, sent: Sequence[Link], saved: Container[str]) -> Finding | None:
         """Return a finding if a link from `sent_to` may not fit its type. The replay checks the links of `saved` waits."""

@@ -29,11 +29,11 @@ from rota.rules.steps.names import ERROR, split_name, stored_name
 from rota.stores.base.steps import has_links
 
 _MAX_CODECS = 16
-"""A codec keeps its function alive, and a loop may make a new closure for every step."""
+"""Limits the cache of codecs, because a codec keeps its function alive, and a loop may make a new closure for every step."""
 
 
 def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
-    """Return the codec for a step's value. It is checked before the function runs."""
+    """Return the codec for a step's value. Fail the job, before the function runs, if the return type cannot be saved."""
     unbound = function.__func__ if type(function) is MethodType else function
     if type(unbound) is not FunctionType:
         # Other callables are not cached: they may be unhashable, or equal to a callable with another annotation.
@@ -50,7 +50,7 @@ def _new_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
         run.fail(ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it"))
     try:
         read_signature(function)
-    except (TypeError, ValueError):  # some built-in functions have none
+    except (TypeError, ValueError):  # some built-in functions have no signature
         return Signature(lambda: None)
     codec = Signature(function)
     try:

@@ -123,7 +123,7 @@ class Waits:
                 self._settle(call, over_at=deadline)
                 self._record(call, None)
                 signal = read_signal(store, run.job.id, stored)
-        if signal is None:  # a fresh retry has dropped it
+        if signal is None:  # a fresh retry of the job has dropped the outcome
             run.lose()
         self._journal.note_read(stored, [signal])
         if signal.result is None:
@@ -157,10 +157,10 @@ class Waits:
             self._check_may_wait_again(call, deadline)
         with suspended_if_unavailable():
             decision = None if is_new else read_signal(store, run.job.id, stored)
-            is_ranked = decision is None or (call.event is None and self._replay.is_concurrent)
+            needs_arrival = decision is None or (call.event is None and self._replay.is_concurrent)
             first = None
-            # Without a decision, the earliest arrival decides the outcome. With one, it only gives this wait's rank in a race.
-            if is_ranked:
+            # The earliest arrival decides the outcome. If a decision is stored, the arrival only ranks this wait in a race.
+            if needs_arrival:
                 first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources)))
             arrival = 0 if first is None else first.arrival or 0
             if run.client.app.eager and deadline == NEVER and first is None:
@@ -184,7 +184,7 @@ class Waits:
                     self._settle(call, over_at=deadline)
                     self._record(call, None)
                 decision = read_signal(store, run.job.id, stored)
-        if decision is None:  # a fresh retry has dropped it
+        if decision is None:  # a fresh retry of the job has dropped the outcome
             run.lose()
         self._journal.note_read(stored, [decision])
         if decision.result is None:
@@ -202,7 +202,7 @@ class Waits:
         return NEVER if timeout is None else self._run.now() + to_delay(timeout, "timeout")
 
     def begin(self, call: Call, name: str, deadline: Micros, *, is_message: bool = False) -> Micros:
-        """Save the deadline of a wait under this stored name, or return the one that an earlier run saved."""
+        """Save the deadline of a wait under this stored name, unless the wait is saved. Return the deadline that applies."""
         if name in self._journal.saved:
             return self.renewed(call, self._journal.fields(name, "until", "wait")["until"], deadline)
         with suspended_if_unavailable():
@@ -210,20 +210,20 @@ class Waits:
         self._save(call, name, {"until": deadline, MESSAGE: 1} if is_message else {"until": deadline}, deadline)
         return deadline
 
-    def renewed(self, call: Call, first: Micros, own: Micros) -> Micros:
+    def renewed(self, call: Call, first: Micros, requested: Micros) -> Micros:
         """Return the deadline of a saved wait.
 
-        `first` is the deadline of the wait's first call, and `own` is the deadline that this call asks for. A new call after a
-        cancelled call saves and returns `own`. Any other call gets the latest saved deadline. That includes the cancelled calls
-        in a replay, which the task cancels again before any outcome is due.
+        `first` is the deadline of the wait's first call, and `requested` is the deadline that this call asks for. A new call
+        after a cancelled call saves and returns `requested`. Any other call gets the latest saved deadline. That includes the
+        cancelled calls in a replay, which the task cancels again before any outcome is due.
         """
         latest = self._journal.replay_state.renewals.get(call.stored, Renewal(0, first))
         if call.cancellations <= latest.cancellations or call.event is not None or self._journal.went_on_after(call.stored):
             return latest.until
         self._run.check_not_stopped()
-        self._renew(call, own)
+        self._renew(call, requested)
         self._journal.flush()
-        return own
+        return requested
 
     def returned_around(self, step: str, tries: int) -> str | None:
         """Return the step inside which this wait was called, if that outer step has returned."""
@@ -252,14 +252,14 @@ class Waits:
                 f"the wait for the signal {name!r} timed out inside the step {outer!r}, which has returned: to wait again, "
                 "call receive outside steps"
             )
-        spins = run.client.app.eager or (deadline <= run.now() and journal.last_progress() == previous)
-        self._spins[name] = self._spins[name] + 1 if spins else 0
+        ends_at_once = run.client.app.eager or (deadline <= run.now() and journal.last_progress() == previous)
+        self._spins[name] = self._spins[name] + 1 if ends_at_once else 0
         if self._spins[name] >= MAX_SPINS:
             advice = "use rota.testing.fresh_store(app)" if run.client.app.eager else "pass a timeout that lies in the future"
             run.abandon(f"the wait for the signal {name!r} timed out at once {MAX_SPINS:,} times: end the loop, or {advice}")
 
     def _check_progress(self, first: Link | None) -> None:
-        """Fail a job that calls `wait_any` in a loop and never receives what that has found."""
+        """Fail a job that calls `wait_any` in a loop and never receives the signal or message that was found."""
         repeats = first is not None and self._chosen is not None and self._journal.last_progress() == self._chosen.wait
         self._spins[""] = self._spins[""] + 1 if repeats else 0
         if self._chosen is not None and self._spins[""] >= MAX_SPINS:
@@ -347,7 +347,7 @@ class Waits:
             self._run.abandon(str(error))
 
     def _expect(self, name: str, kind: object) -> None:
-        """Save the signal's type for those who send it, unless that is saved already."""
+        """Save the signal's type for its senders to check, unless the latest saved type is the same."""
         text = describe_type(kind) or "null"
         latest = "null"
         number = 0
@@ -372,12 +372,12 @@ class Waits:
             link = Link(self._run.job.id, call.stored, 1, outcome=State.SUCCEEDED, result=msgspec.json.encode(name).decode())
         try:
             # `True` is the argument `durable`.
-            held = self._run.read_set.write(
+            is_accepted = self._run.read_set.write(
                 None, lambda store, known: store.append_links(*self._run.claim, [*known, *because], [link], True)
             )
         except Locked:
             raise Suspend(SECOND, f"an open transaction has sent the signal {call.step!r}", listens=True) from None
-        if not held:
+        if not is_accepted:
             self._run.lose()
 
 
@@ -390,6 +390,6 @@ def _fits(decode: Callable[[str], Any], message: Link) -> bool:
 
 
 def _earliest(links: Iterable[Link]) -> Link | None:
-    """Return the signal or message that came first. A link without an arrival was sent by an earlier release."""
+    """Return the signal or message that came first. A link without an arrival was sent by an older Rota version."""
     sent = (link for link in links if link.outcome is State.SUCCEEDED)
     return min(sent, key=lambda link: (link.arrival or 0, link.name), default=None)
