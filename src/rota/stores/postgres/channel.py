@@ -20,7 +20,7 @@ from rota.stores.postgres.session import Session
 log = logging.getLogger("rota")
 
 _STANDBY_SECONDS = (0.5, 1.5)
-"""The range of times after which a worker on standby claims. It is random, so that one of many workers claims soon."""
+"""The range of the delay before a worker on standby claims. The delay is random, so that one of many workers claims soon."""
 _TEST_SECONDS = 2.0
 """How long a test notification may take. A transaction pooler drops it without an error."""
 
@@ -71,7 +71,8 @@ class PostgresChannel:
             with pool.errors:
                 if verify is not None:
                     verify(Session(self._pipeline, queries))
-                # `listen_url` seems to lead to a pooler that the user did not declare. It may still keep sessions.
+                # `listen_url` seems to lead to a pooler that the user did not declare. Notifications still work if
+                # the pooler is in session mode, so test them.
                 if self._pipeline.pooled and not pool.pooler and notify is not None:
                     self.wakes_one = self._receives_notifications(f"{wake_channel}_test", notify)
                 if self.wakes_one:
@@ -81,7 +82,7 @@ class PostgresChannel:
             raise
 
     def ignore(self, is_known: Callable[[str], bool]) -> None:
-        """Ignore the notifications whose payload `is_known`."""
+        """Ignore each notification for which `is_known(payload)` is true."""
         self._pipeline.ignores = is_known
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
@@ -121,7 +122,7 @@ class PostgresChannel:
     def _receives_notifications(self, channel: str, notify: Callable[[str], object]) -> bool:
         """Test whether a notification reaches this connection while it is idle, and warn if it does not.
 
-        A process id that differs from the backend's shows only that there is a proxy. A proxy that keeps sessions passes this
+        A process id that differs from the backend's shows only that there is a proxy. A proxy in session mode passes this
         test.
         """
         pipeline = self._pipeline
@@ -149,16 +150,16 @@ class PostgresChannel:
         pipeline = self._pipeline
         if self.wakes_one:
             return pipeline.keep_alive()
-        # Nothing arrives unasked, and a pooler may drop a request that is sent while a ping is in flight.
+        # Do not ping. This connection gets no notifications, and a pooler may drop a request that is sent during a ping.
         return math.inf if pipeline.idle else pipeline.check_deadline()
 
     def _update_standby(self) -> None:
-        """Begin or end the standby. Its end counts as a notification."""
+        """Begin or end the standby. The end of the standby counts as a notification, and so triggers a claim."""
         pipeline = self._pipeline
         if pipeline.notified:
             pipeline.other_notified = False  # the claim that follows covers those jobs
         elif not pipeline.idle:
-            return  # the pending replies would be mistaken for that of LISTEN or UNLISTEN
+            return  # the pending replies would be mistaken for the reply to LISTEN or UNLISTEN
         elif self._standby_until is None:
             if pipeline.other_notified:
                 self._standby_until = monotonic() + random.uniform(*_STANDBY_SECONDS)  # noqa: S311  # not for security

@@ -25,7 +25,7 @@ from rota.stores.shared.passwords import Password, ask, current_password
 T = TypeVar("T")
 
 LOGIN = "login"
-"""The key of the `Login` among a connection's settings. The others are libpq's."""
+"""The key of the `Login` among a connection's settings. The other keys are libpq parameters."""
 
 _REJECTED = re.compile(r"\w:  \S")
 """Matches a connection error that the server or a pooler sent, as opposed to a network error.
@@ -49,7 +49,7 @@ where pid = %(pid)s::integer and extract(epoch from backend_start) between %(at)
 
 
 class Login(Struct, frozen=True):
-    """The functions that supply what may differ for each new connection. Both override the URL."""
+    """The functions that supply the password and parameters of each new connection. Their results override the URL."""
 
     password: Password | None = None
     parameters: Callable[[], Mapping[str, object]] | None = None
@@ -60,7 +60,7 @@ class Login(Struct, frozen=True):
         return params if self.password is None else {**params, "password": current_password(self.password)}
 
     def for_other_url(self) -> Login:
-        """Return the login without the framework's address and credentials, which would override that URL."""
+        """Return the login for a second URL. It omits the framework's address and credentials, which would override the URL."""
         parameters = self.parameters
         if parameters is None:
             return self
@@ -86,9 +86,9 @@ class Connection(psycopg.Connection[tuple[Any, ...]]):
 
 
 class _Watched:
-    """Wraps one of psycopg's generators, and waits for the socket before psycopg does, which has no timeout.
+    """Wraps one of psycopg's generators, and waits for the socket with a deadline. psycopg's own wait has no timeout.
 
-    It is not a generator itself, because psycopg resumes it after Ctrl+C to cancel the query.
+    The wrapper is not a generator itself, because psycopg resumes it after Ctrl+C to cancel the query.
     """
 
     def __init__(self, gen: PQGen[object], connection: Connection) -> None:
@@ -119,7 +119,7 @@ class _Watched:
 
 
 def connect(conninfo: str, settings: Mapping[str, Any], timeout: float, location: str) -> Connection:
-    """Open a connection in autocommit mode that is given up after `timeout` seconds of silence."""
+    """Open a connection in autocommit mode. Its waits raise `NoReply` after `timeout` seconds of silence."""
     connection = _open(conninfo, settings)
     # If the URL has several hosts, probe the one that this connection uses.
     address = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
@@ -155,7 +155,7 @@ class Backend:
         self.marker = f"{QUERY_MARKER}/* {os.urandom(8).hex()} */ ".encode()
         """The prefix of this connection's queries behind a pooler."""
         self.pooled = True
-        """Whether requests may be queued in a pooler. It is assumed until the connection is set up."""
+        """Whether requests may be queued in a pooler. This is assumed to be true until the connection is set up."""
         self.pid: int | None = None
         """The process id, while it is known."""
         self.set_up_at: float | None = None
@@ -190,7 +190,7 @@ class Backend:
         connection = _open(self._conninfo, self._settings)
         connection.deadline = Deadline(self._timeout, None, NoReply)
         try:
-            with connection.transaction():  # which also keeps a pooler from sending the query to a replica
+            with connection.transaction():  # a transaction also keeps a pooler from sending the query to a replica
                 connection.execute("set local role none")  # only the user who logged in may see its other sessions
                 return connection.execute(query, params).fetchall()
         finally:

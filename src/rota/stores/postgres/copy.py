@@ -27,7 +27,7 @@ can_copy = has_only(*BASIC_FIELDS, "key_waiting", "context")
 
 
 def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
-    """Add the next jobs that COPY can insert, except those that are stored already, and return all that were read.
+    """Insert the next jobs that COPY can handle. Return every job that was read, including any that was stored already.
 
     Runs in a transaction, which must be rolled back if this raises `IdCollision`.
     """
@@ -39,10 +39,10 @@ def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
         for chunk in chunked(taken):
             add(session.run, chunk, now)
         return taken
-    # Checked after the COPY, which waits for any transaction that is finishing one of these jobs. Ids sort by time, so jobs
-    # that are newer than every finished job need no lookup.
+    # COPY does not check `rota_history`, so it may have added a finished job again. Find and delete such duplicates. This must
+    # follow the COPY, because the COPY waits for any transaction that is finishing one of these jobs.
     newest = session.run("newest_finished", {})
-    # COPY does not check `rota_history`, so it may have added a finished job again. Such a copy is deleted here.
+    # Ids sort by time, so jobs that are newer than every finished job need no lookup.
     if newest and newest[0][0] >= min(job.id for job in taken):
         known = {row[0] for row in session.run("finished", {"ids": [job.id for job in taken]})}
         if known:

@@ -84,14 +84,14 @@ class PostgresDatabase:
         self._queries = queries
         self._pool = pool
         self._listen_pool = listen_pool
-        """Opens the worker channel, if that has a URL of its own."""
+        """The pool for `listen_url`, if one is given. It opens the connection of the worker channel."""
         self._auto_migrate = auto_migrate
         self._opened = Once()
         self._lock_timeout: str | None = None
         self._identity: Row | None = None
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
-        """The notification channel that only this store's worker channels listen to, once one does."""
+        """The LISTEN channel that wakes only this store's worker, or `None` until the worker listens to it."""
         # `_wake_channel` while the worker is idle and has reported its poll interval, and otherwise `None`.
         self.idle_channel: str | None = None
         self.timer: Micros | None = None
@@ -113,7 +113,7 @@ class PostgresDatabase:
         return clone
 
     def with_lock_timeout(self, timeout: str) -> PostgresDatabase:
-        """Return a view with the same connections, whose writes wait for a lock no longer than this."""
+        """Return a view with the same connections, whose writes wait at most `timeout` for a lock."""
         view = shallow_copy(self)
         view._lock_timeout = timeout
         return view
@@ -240,7 +240,8 @@ class PostgresDatabase:
             return
         _, has_wakeup_to_pass = self.send([record, ("has_wakeup_to_pass", {"worker": worker})], durable=False)
         if has_wakeup_to_pass:
-            # After the commit: otherwise two workers that become busy together could pass their wake-ups to each other.
+            # Pass the wake-up on only after this worker is committed as busy. Otherwise two workers that become busy together
+            # could pass their wake-ups to each other.
             waiting = [queue for (queue,) in self.read("queues", {})]
             self.send([("pass_on_wakeup", {"worker": worker, "queues": waiting})], durable=False)
 
@@ -279,7 +280,10 @@ class PostgresDatabase:
         return health.check(self.read, self._queries)
 
     def _verify_same_database(self, listener: Session) -> None:
-        """Raise unless a connection to `listen_url` reaches the store's database. During a failover it may not, for a while."""
+        """Raise unless a connection to `listen_url` reaches the store's database.
+
+        During a failover, the two URLs may lead to different servers for a while.
+        """
         params = {**self._schema_params(), "jobs_table": "rota_jobs"}
         [found] = listener.run("server_identity", params)
         [home] = self.read("server_identity", params)
@@ -326,7 +330,7 @@ class PostgresDatabase:
         )
 
     def _insert_sequence(self, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-        """Insert in key order across all chunks. Jobs from an iterator can only be sorted within each chunk."""
+        """Insert a sequence in key order across all chunks. An iterator, in contrast, is sorted only within each chunk."""
         ordered = sorted(jobs, key=key_order) if any(job.key is not None for job in jobs) else None
         return self._run_with_retries(lambda session: self._insert_many(session, jobs, now, ordered))
 
@@ -360,13 +364,13 @@ class PostgresDatabase:
         """
         self.open()
         reconnected = False
-        for left in reversed(range(tries)):
+        for tries_left in reversed(range(tries)):
             try:
                 with self._pool.session(self._queries, plan_mode) as session:
                     session.lock_timeout = self._lock_timeout
                     return func(session)
             except StoreUnavailable as error:
-                if not left:
+                if not tries_left:
                     raise
                 cause = error.__cause__
                 if isinstance(cause, psycopg.errors.ReadOnlySqlTransaction) and not reconnected:
@@ -414,6 +418,6 @@ class PostgresDatabase:
         return schema_params(self._queries)
 
 
-def _portable(script: str) -> str:
-    """Return the script in a form whose backslashes mean the same in any session. `Migrator` makes the same setting."""
-    return f"set local standard_conforming_strings = on;\n\n{script}" if "\\" in script else script
+def _portable(sql: str) -> str:
+    """Turn on `standard_conforming_strings`, as `Migrator` does, so that backslashes mean the same in any session."""
+    return f"set local standard_conforming_strings = on;\n\n{sql}" if "\\" in sql else sql

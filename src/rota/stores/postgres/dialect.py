@@ -70,7 +70,7 @@ class PostgresDialect:
         return without_jit(steps)
 
     def in_utf8(self, steps: Steps[T], connection: object) -> Steps[T]:
-        """Run the steps in UTF-8 if the connection has another encoding. Only psycopg 3 follows such a change."""
+        """Run the steps in UTF-8 if the connection has another encoding. Only psycopg 3 adapts to a change of encoding."""
         if not isinstance(connection, psycopg.BaseConnection) or connection.closed:
             return steps
         encoding = connection.info.parameter_status("client_encoding")
@@ -80,8 +80,8 @@ class PostgresDialect:
         # `known_as` is the driver's connection, under which a passed check is cached. `None` disables the cache.
         if known_as is not None and known_as in self._checked:
             return
-        # A connection with the store's own address needs no comparison. Behind a pooler the comparison could wait for ever
-        # for a second server connection, while the callers' transactions hold them all.
+        # If the connection has the store's own address, avoid comparing server identities. The comparison needs a second server
+        # connection. Behind a pooler it could wait for ever, while the callers' transactions hold all server connections.
         same_address = self._address is not None and _address_of(known_as) == self._address
         is_verified = False
         if same_address:
@@ -103,7 +103,10 @@ class PostgresDialect:
         return read, write
 
     def _open_steps(self) -> Steps[bool]:
-        """Open the store on the caller's connection, and return whether that worked. Migrating needs another connection."""
+        """Open the store on the caller's connection, and return whether that worked.
+
+        It fails if the role may not read `rota_migrations`, or if a migration is needed: migrating needs another connection.
+        """
         may_read, _ = yield from self.may("rota_migrations")
         if not may_read:
             return False
@@ -130,10 +133,12 @@ class PostgresDialect:
                     "behind a pooler, or if you discard them, disable prepared statements with statement_cache_size=0 for "
                     "asyncpg or prepare_threshold=None for psycopg"
                 )
+            # read_only_sql_transaction
             case "25006":
                 return StoreUnavailable(
                     f"your transaction is read-only ({driver}): use a read-write transaction on a connection to the primary"
                 )
+            # insufficient_privilege
             case "42501":
                 return StoreError(
                     f"your connection's role lacks a privilege on Rota's tables ({driver}). If you have switched roles, run "

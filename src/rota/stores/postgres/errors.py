@@ -21,7 +21,7 @@ NOTIFY_QUEUE_REMEDY = (
 
 
 class NoReply(psycopg.OperationalError):
-    """A connection was given up at its deadline."""
+    """The server did not reply on a connection before the deadline."""
 
 
 class ErrorPattern(Struct, frozen=True):
@@ -32,7 +32,7 @@ class ErrorPattern(Struct, frozen=True):
     template: str
     """Rota's message, with `{location}` and `{detail}`."""
     transient: bool = True
-    """Whether the error may pass by itself, and so becomes `StoreUnavailable`."""
+    """Whether the error may be temporary. A transient error becomes `StoreUnavailable`."""
 
 
 _LOGIN_REJECTED = "Postgres at {location} refuses this user ({detail}): check user and password in the URL"
@@ -253,8 +253,8 @@ def translate(error: psycopg.Error, location: str) -> StoreError:
 def _ends_connection(error: psycopg.Error) -> bool:
     """Return whether the error has ended the connection.
 
-    The SQLSTATE does not tell: poolers choose their own for an outage, such as that of an internal error. They may also omit
-    the severity, so an error that was raised from a disconnect counts too.
+    The SQLSTATE does not show this, because a pooler may report an outage with any SQLSTATE, even "internal error". So the
+    severity decides. A pooler may omit the severity, so an error that was raised from a disconnect counts too.
     """
     severity = error.diag.severity_nonlocalized or error.diag.severity
     return severity in {"FATAL", "PANIC"} or isinstance(error.__cause__, psycopg.OperationalError)

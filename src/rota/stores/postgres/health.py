@@ -16,7 +16,7 @@ _LONG_TRANSACTION = "5 minutes"
 """How long any transaction may stay open before a warning is given."""
 
 _NOTIFY_QUEUE_PERCENT = 50
-"""The use of the queue of notifications at which a warning is given. It is normally empty."""
+"""How full the NOTIFY queue may be, in percent, before a warning is given. The queue is normally empty."""
 
 _ENCODINGS = frozenset({"UTF8", "SQL_ASCII"})
 """The database encodings that store any text. SQL_ASCII stores the bytes without converting them."""
@@ -71,7 +71,7 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
         "database": database,
         "schema": queries.schema,
         "live_bytes": live,
-        # The key is named after the table `rota_history`. It has been released, so it must not change.
+        # The key is named after the table `rota_history`. The key is part of a published release, so it must not change.
         "history_bytes": finished,
         "tables": tables,
     }
@@ -79,7 +79,7 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
 
 
 def _durability(commit: str, fsync: str) -> dict[StoreWarning, str]:
-    """Each setting has its own warning, so that ignoring a provider's `fsync=off` does not hide the other."""
+    """Return a separate warning for each setting, so that a user who ignores `fsync=off` still sees the other warning."""
     warnings = {}
     if commit == "off":
         warnings[StoreWarning.SYNCHRONOUS_COMMIT] = (
@@ -109,7 +109,7 @@ def _grants(rows: Sequence[Row], queries: Queries) -> dict[StoreWarning, str]:
     if not granted:
         return {}
     public = {table for role, table in granted if role == "public"}
-    # Every role has the rights of PUBLIC, so a role is named only for what it has beyond them.
+    # Every role has the rights of PUBLIC, so name a role only for tables on which PUBLIC has no rights.
     roles = sorted({"PUBLIC" if table in public else role for role, table in granted})
     tables = ", ".join(sorted({table for _, table in granted}))
     text = (

@@ -45,7 +45,7 @@ class IndexBuilder:
         """Keeps the connection from being closed while `stop` cancels its statement."""
 
     def pending(self, session: Session) -> list[Migration]:
-        """Return a step for each index that existing tables lack."""
+        """Return a pending migration for each index that the existing tables lack."""
         return [
             Migration(
                 index.step,
@@ -82,7 +82,7 @@ class IndexBuilder:
                 if not background:
                     log.warning("an index is left to another process that builds it: see pg_stat_progress_create_index")
                 return []
-            if not background and not self._older_transactions_end(session):
+            if not background and not self._wait_for_older_transactions(session):
                 return []
             self._connection = connection = pipeline.driver()
             try:
@@ -99,14 +99,14 @@ class IndexBuilder:
             self._thread.start()
 
     def stop(self) -> None:
-        """Cancel the thread's build unless it ends in a moment. The next builder starts that index again."""
+        """Cancel the thread's build unless it ends within `_EXIT_GRACE`. The next builder starts that index again."""
         if self._thread is not None and not self._stopping.is_set():
             # Without this grace period, short-lived workers would never finish an index.
             self._thread.join(_EXIT_GRACE)
             if self._connection is not None:
                 log.warning("the build of an index is cancelled: if workers always exit this soon, run `rota migrate`")
         self._stopping.set()
-        for _ in range(_CANCEL_TRIES):  # a request that arrives between two statements has no effect
+        for _ in range(_CANCEL_TRIES):  # a cancel request that arrives between two statements has no effect
             if self._thread is None or not self._thread.is_alive():
                 return
             with self._lock, suppress(psycopg.Error):
@@ -134,11 +134,11 @@ class IndexBuilder:
             session = Session(pipeline, self._queries)
             with session.transaction():
                 [(is_locked,)] = session.run("try_lock_indexes_in_transaction", schema_params(self._queries))
-                # This statement also drops the query's snapshot, for which the build would wait.
+                # This statement also releases the snapshot of the query above. The build would wait for that snapshot.
                 session.driver().execute(b"set local idle_in_transaction_session_timeout = 0")
                 yield is_locked
 
-    def _older_transactions_end(self, session: Session) -> bool:
+    def _wait_for_older_transactions(self, session: Session) -> bool:
         """Wait briefly for the open transactions that a build would wait for, and return whether they have ended."""
         give_up_at = monotonic() + _PATIENCE
         params = {"names": sorted({self._queries.table(index.table) for index in migrate.concurrent_indexes("postgres")})}

@@ -36,9 +36,8 @@ SIMPLE_QUERIES: Final = frozenset(
 
 def without_jit(steps: Steps[T]) -> Steps[T]:
     """Turn JIT off before the first step that needs it, and restore it for the rest of the caller's transaction."""
-    # `None` until the first query that needs JIT off. The loop passes each call on, and ends when the steps raise
-    # `StopIteration` with their result.
-    was_on: bool | None = None
+    was_on: bool | None = None  # `None` until the first query that needs JIT off
+    # The loop passes each call on, and ends when the steps raise `StopIteration` with their result.
     try:
         call = next(steps)
         while True:

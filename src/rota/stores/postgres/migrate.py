@@ -72,27 +72,27 @@ class Migrator:
         if not has_schema:
             self._execute(f"create schema {session.queries.quoted}")
         if not has_tables:
-            self._script(migrate.TABLE)
+            self._run_script(migrate.TABLE)
         if not self._version():
             for name in migrate.functions("postgres"):  # left over if the tables were dropped
-                self._script(f"drop function if exists {name} cascade;")
-        restored = migrate.restore_tables(session.run, self._script, "postgres") if self._explicit else []
-        return restored + self._run_scripts(migrate.locked_tables("postgres", self._version()))
+                self._run_script(f"drop function if exists {name} cascade;")
+        restored = migrate.restore_tables(session.run, self._run_script, "postgres") if self._explicit else []
+        return restored + self._run_pending_scripts(migrate.locked_tables("postgres", self._version()))
 
     def _version(self) -> int:
         """Return the number of the last migration that has run, or 0."""
         [[version]] = self._session.run("version", {})
         return version or 0
 
-    def _run_scripts(self, tables: Mapping[str, bool]) -> list[str]:
+    def _run_pending_scripts(self, tables: Mapping[str, bool]) -> list[str]:
         """Run the pending scripts in brief tries, because other users of a table queue behind a wait for its lock.
 
         `tables` maps each table to whether its lock must block reads too. This process keeps the migration lock between tries.
-        So only one new process tries at a time, and many new processes delay the running ones no more than a single one does.
+        So only one starting process tries at a time, and many starting processes delay the workers no more than one does.
         """
         names = list(tables)
-        # First take a weak lock that blocks neither reads nor writes, with a long wait. It makes autovacuum give up the table,
-        # which autovacuum does only for a wait that is longer than a brief try.
+        # First take a weak lock that blocks neither reads nor writes, with a long wait. The wait makes autovacuum release the
+        # table. A brief try is too short to have that effect.
         self._limit_waits(_LOCK_TIMEOUT)
         for name in names:
             self._lock(name, "share update exclusive")
@@ -118,7 +118,7 @@ class Migrator:
                         raise
                     break
         self._limit_waits(_LOCK_TIMEOUT)
-        return migrate.migrate(self._session.run, self._script, "postgres")
+        return migrate.migrate(self._session.run, self._run_script, "postgres")
 
     def _try_scripts(self, tables: Mapping[str, bool]) -> list[str]:
         """Lock all tables, and then run the scripts.
@@ -131,7 +131,7 @@ class Migrator:
                 self._limit_waits(deadline - monotonic())
                 self._lock(name, "access exclusive" if blocks_reads else "share row exclusive")
             self._limit_waits(_TRY)
-            return migrate.migrate(self._session.run, self._script, "postgres")
+            return migrate.migrate(self._session.run, self._run_script, "postgres")
 
     def _lock(self, table: str, mode: str) -> None:
         self._table = table
@@ -141,12 +141,12 @@ class Migrator:
     def _limit_waits(self, seconds: float) -> None:
         self._session.run("set_lock_timeout", {"timeout": f"{max(seconds * 1000, 1):.0f}ms"})  # 0 would mean no limit
 
-    def _script(self, text: str) -> None:
+    def _run_script(self, text: str) -> None:
         for statement in queries.statements(text):
             self._table = table_of(statement)
             self._statement = statement
             self._execute(self._session.queries.qualify(statement))
-        # This update follows every script, so a lock timeout from here on is about it.
+        # Every script is followed by an update of `rota_migrations`. If a lock times out next, the error must name that table.
         self._table = "rota_migrations"
         self._statement = "update rota_migrations"
 
@@ -162,10 +162,10 @@ class Migrator:
                 "waiting for another process that migrates the tables in the schema %r of Postgres at %s: %s",
                 self._schema,
                 self._location,
-                describe_holders(self._holders()),
+                describe_holders(self._migration_lock_holders()),
             )
         if not self._try_lock(last):
-            holders = self._holders()
+            holders = self._migration_lock_holders()
             raise StoreUnavailable(
                 f"another process has been migrating the tables in the schema {self._schema!r} of Postgres at "
                 f"{self._location} for more than {sum(_WAITS):g} s: {describe_holders(holders)}. If it is working on a large "
@@ -181,7 +181,7 @@ class Migrator:
             return False
         return True
 
-    def _holders(self) -> list[Row]:
+    def _migration_lock_holders(self) -> list[Row]:
         return self._session.run("migration_lock_holders", schema_params(self._session.queries))
 
     def _table_holders(self) -> list[Row]:

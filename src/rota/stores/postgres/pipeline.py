@@ -44,7 +44,7 @@ _DISCARD = ""
 """Marks an expected result that is to be discarded."""
 
 STANDBY_SUFFIX = "_standby"
-"""Ends the name of the channel on which idle workers learn that one of them was woken."""
+"""The suffix of a standby channel, on which idle workers learn that another worker was woken."""
 _STANDBY = STANDBY_SUFFIX.encode()
 
 EncodedCall = tuple[str, Query, list[bytes | None]]
@@ -81,11 +81,14 @@ class Pipeline:
         self._expected: deque[deque[str | None]] = deque()
         """The expected results of each transaction in flight, oldest first.
 
-        `None` stands for a query whose rows are returned, a name for the preparation of that statement, and `_DISCARD` for a
-        query that only changes a setting.
+        Each entry is one of:
+
+        - `None`: a query whose rows are returned.
+        - A statement's name: the preparation of that statement.
+        - `_DISCARD`: a query that only changes a setting.
         """
         self._pinged = False
-        """Whether the reply to a ping is due. It precedes those of the transactions in flight."""
+        """Whether a ping awaits its reply. That reply arrives before the results of the transactions in flight."""
         self._results: list[list[Row]] = []
         self._error: psycopg.Error | None = None
         self._fatal_notice = FatalNotice()
@@ -130,8 +133,8 @@ class Pipeline:
     def disown(self) -> None:
         """Leave the connection to the parent process, after a fork.
 
-        psycopg warns when an open connection is garbage-collected, and closing it would end the parent's session. Without its
-        libpq handle it does neither.
+        psycopg warns when an open connection is garbage-collected, and closing it would end the parent's session. Deleting
+        the libpq handle prevents both the warning and the close.
         """
         del self._connection.pgconn
 
@@ -193,7 +196,7 @@ class Pipeline:
             raise
 
     def keep_alive(self) -> float:
-        """Like `check_deadline`, but also ping an idle connection, which would otherwise miss notifications unnoticed."""
+        """Like `check_deadline`, but also ping an idle connection. A dead connection would silently miss notifications."""
         if not (self._expected or self._pinged):
             if (wait := self.deadline.ping_in) > 0:
                 return wait
@@ -223,7 +226,7 @@ class Pipeline:
         self._write()
 
     def poll(self) -> list[list[Row]] | None:
-        """Like `results`, but return `None` instead of waiting if they are incomplete."""
+        """Like `results`, but return `None` instead of waiting if the results are incomplete."""
         libpq = self._libpq
         while self._expected and not self._pinged and not libpq.is_busy():
             result = libpq.get_result()
@@ -333,7 +336,7 @@ in_every_child(_disown_all)
 
 
 class FatalNotice:
-    """A notice handler that keeps the error with which the server closes an idle connection, which arrives as a notice."""
+    """Keeps the server's reason for closing an idle connection. libpq delivers that error as a notice."""
 
     def __init__(self) -> None:
         self.error: psycopg.Error | None = None

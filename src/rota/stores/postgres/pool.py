@@ -66,7 +66,7 @@ class Pool:
         return self._max_size > 1 and not self._pooled
 
     def clone(self) -> Pool:
-        """Return a new pool that takes over the idle connections, since the caller is about to use it instead."""
+        """Return a new pool that takes over the idle connections, since the caller is about to switch to the new pool."""
         clone = Pool(self._url, self._settings, self.pooler, self._max_size, self._timeout)
         clone.pooler_detected = self.pooler_detected
         clone._pooled = self._pooled
@@ -102,8 +102,8 @@ class Pool:
     def _set_up(self, connection: Connection, plan_mode: PlanMode) -> bool:
         """Apply the session settings, and return whether the connection goes through a pooler.
 
-        A pooler reports a process id that differs from the backend's. Then nothing is set, because the settings would leak to
-        the pooler's other clients.
+        A pooler reports a process id that differs from the backend's. Behind a pooler nothing is set, because the settings
+        would leak to the pooler's other clients.
         """
         if self.pooler:
             return True
@@ -118,7 +118,8 @@ class Pool:
         backend = connection.backend
         backend.pooled = False
         backend.pid = backend_pid
-        # If the ids differ, a pooler in session mode will pass this backend on to other clients.
+        # Record the time only for a direct connection. If the ids differ, a pooler in session mode will later pass this backend
+        # on to other clients.
         if backend_pid == connection.info.backend_pid:
             backend.set_up_at = server_time
         return False

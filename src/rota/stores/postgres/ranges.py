@@ -28,19 +28,19 @@ from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json
 
 _CHECK_INTERVAL = 2.0
-"""The least seconds between checks for an old snapshot."""
+"""The minimum interval, in seconds, between checks for an old snapshot."""
 _CONNECTIONS_PER_CALL = 20
-"""For every this many connections of the server, one more call of `update` must pass between two checks.
+"""Spaces out the checks: the calls of `update` between two checks are the server's connections divided by this number.
 
 A check reads a row for each connection. Without this spacing, the cost of idle workers' checks would grow with the square of
 the number of workers.
 """
 _MAX_LINGER = 90.0
-"""The most seconds for which ranges outlast the snapshot. The dead entries stay until autovacuum comes."""
+"""The longest time, in seconds, for which ranges are used after the old snapshot ends. Dead entries stay until a vacuum."""
 _SURVEY_INTERVAL = (0.1, 1.0)
-"""The bounds of the seconds between surveys. Within them, surveys take a tenth of the time."""
+"""The minimum and maximum seconds between surveys. Within these bounds, the interval is ten times the duration of a survey."""
 _FULL_SURVEY_INTERVAL = 60.0
-"""The least seconds between surveys of the whole indexes, which find jobs that were written with triggers disabled."""
+"""The minimum seconds between surveys of the whole indexes. Those surveys find jobs written with triggers disabled."""
 _FULL_SURVEY_SHARE = 0.002
 """The largest share of the time that surveys of the whole indexes may take."""
 _MAX_RANGES = 2_000
@@ -102,10 +102,10 @@ class Ranges:
         self._read = read
         self._skip = skip
         self._skipping: Ranges | None = None
-        """The ranges for the latest claim, if that skipped tasks."""
+        """The ranges for the latest claim, if that claim skipped tasks."""
         self._skip_held = skip_held
         self._skipping_held: dict[str, Ranges] = {}
-        """The ranges for the recent releases that skipped tasks, by those tasks."""
+        """The ranges for the recent releases that skipped tasks, keyed by their `skip` parameter."""
         self._lock = threading.Lock()
         self._survey: _Survey | None = None
         self._check_at = 0.0
@@ -113,12 +113,12 @@ class Ranges:
         self._needed_until = 0.0
         if skip is not None or skip_held is not None:
             self._needed_until = math.inf
-        self._held_since = math.inf
+        self._old_snapshot_since = math.inf
         """When a check first found the old snapshot, or infinity if the last check found none."""
         self._calls_until_check = 0
         # The next transaction id as of the last check. A snapshot from before this id counts as old at the next check.
         self._mark: str | None = None
-        # Identifies the server's run as of the last check.
+        # Identifies the server as of the last check. The value changes after a restart, a failover or a crash.
         self._server: str | None = None
         self._uses: dict[_Partition, float] = {}
         """How often each partition was used lately. Threads may lose each other's counts."""
@@ -136,13 +136,13 @@ class Ranges:
             ranges.update()
             if not ranges._uses:
                 self._skipping_held.pop(skip, None)
-        # Another thread is already updating the survey.
+        # If the lock is taken, another thread is already updating the survey.
         if not self._lock.acquire(blocking=False):
             return
         try:
             now = monotonic()
             self._calls_until_check -= 1
-            needed = self._held_since < math.inf or now < self._needed_until
+            needed = self._old_snapshot_since < math.inf or now < self._needed_until
             if now >= self._check_at and (needed or self._calls_until_check <= 0):
                 self._check(now)
             if now >= self._needed_until:
@@ -212,19 +212,19 @@ class Ranges:
 
     def _check(self, now: float) -> None:
         """Ask the server whether a client holds an old snapshot, and if so, extend the time for which a survey is needed."""
-        [(held, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
+        [(has_old_snapshot, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
         if server != self._server:  # a crash undoes the latest claims, and their transaction ids are used again
             self._server = server
             self._drop()
         self._check_at = now + _CHECK_INTERVAL
         self._calls_until_check = connections // _CONNECTIONS_PER_CALL
-        if held:
-            self._held_since = min(self._held_since, now)
+        if has_old_snapshot:
+            self._old_snapshot_since = min(self._old_snapshot_since, now)
             # The survey outlasts the snapshot by as long as the snapshot has been held, up to `_MAX_LINGER`.
-            linger = min(now - self._held_since, _MAX_LINGER)
+            linger = min(now - self._old_snapshot_since, _MAX_LINGER)
             self._needed_until = max(self._needed_until, self._check_at + linger)
         else:
-            self._held_since = math.inf
+            self._old_snapshot_since = math.inf
 
     def _drop(self) -> None:
         self._survey = None
@@ -252,14 +252,17 @@ class Ranges:
         )
 
     def _busiest_partitions(self) -> list[_Partition]:
-        """Return the partitions to survey, and let their counts fade: one that is no longer used is soon forgotten."""
+        """Return the partitions to survey. Their use counts decay, so that an unused partition is soon forgotten."""
         busiest = Counter(self._uses.copy()).most_common(_MAX_PARTITIONS)
         self._uses = {partition: uses * 0.9 for partition, uses in busiest if uses > 0.01}
         return [partition for partition, _ in busiest]
 
 
 def coalesce(ranges: Sequence[Range]) -> list[Range]:
-    """Join ranges that do not overlap until each priority of a queue has only a few. The widest gaps remain."""
+    """Merge neighbouring ranges until each priority of a queue has at most `_RANGES_PER_PRIORITY` ranges.
+
+    The given ranges must not overlap. The widest gaps between them are kept.
+    """
     joined: list[Range] = []
     for _, group in groupby(sorted(ranges), lambda each: (each.queue, each.priority)):
         band = list(group)

@@ -21,7 +21,7 @@ class Session:
         self._pipeline = pipeline
         self.queries = queries
         self.lock_timeout: str | None = None
-        """A limit on the lock waits of every transaction. It is set in each, which also works behind a pooler."""
+        """A limit on lock waits. It is set anew in each transaction, so it also works behind a pooler."""
 
     def run(self, query: str, params: Params) -> list[Row]:
         return self.send([(query, params)])[0]
@@ -44,18 +44,18 @@ class Session:
     def transaction(self) -> Iterator[None]:
         """Open a transaction, or a savepoint if one is open already."""
         outermost = self._pipeline.idle
-        pins = outermost and self._pipeline.pooled
+        pins_backend = outermost and self._pipeline.pooled
         connection = self._pipeline.driver()
         try:
             with connection.transaction():
                 try:
-                    if pins:
+                    if pins_backend:
                         self._pin_backend()
                     yield
                 finally:
                     self._pipeline.driver()  # leaves pipeline mode before psycopg ends the transaction
         finally:
-            if pins:
+            if pins_backend:
                 connection.backend.pid = None
 
     def _pin_backend(self) -> None:
@@ -77,7 +77,9 @@ class Transaction:
     """A transaction over several round trips. BEGIN is sent with the first and COMMIT with the last.
 
     If not `durable`, the commit does not wait for the disk. Postgres aborts the transaction if this process stalls inside it.
-    An uncommitted one is rolled back, because the pool closes its connection. `adapt` may replace the calls.
+    A transaction that is left uncommitted is rolled back, because the pool closes its connection.
+
+    `adapt` may replace the calls before they are sent.
     """
 
     def __init__(self, session: Session, adapt: Callable[[Sequence[Call]], Sequence[Call]], durable: bool) -> None:

@@ -46,10 +46,10 @@ from rota.stores.sql.store import SqlStore
 T = TypeVar("T")
 
 _BRIEF = "200ms"
-"""The first wait for a lock. Rota's own transactions end within it."""
+"""The lock timeout of a first try. Rota's own transactions end within this time."""
 _NO_WAIT = "1ms"
 _SHIELD_WAIT = 2.0
-"""Seconds for which `shield_jobs` tries a locked job. The caller's own transaction may hold that lock."""
+"""Seconds for which `shield_jobs` keeps retrying a locked job. The caller's own transaction may hold that lock."""
 _MAX_BUFFERED = 1_000
 """The most jobs of an iterator that are kept in memory, so that their insert can be tried again."""
 
@@ -114,11 +114,12 @@ def open_postgres(
 class PostgresStore(SqlStore):
     """A `SqlStore` in which a caller's open transaction can lock single jobs and keys.
 
-    One blocked call at a time waits in the server, if that leaves a connection for other calls. The others poll.
+    Only one blocked call at a time waits for its lock in the server, and only if that leaves a connection for other calls.
+    The other blocked calls poll.
     """
 
     opens_on_use = True
-    """Every operation opens the store if necessary, and an enqueue on the caller's connection does so on that connection."""
+    """Every operation opens the store if needed. An enqueue on the caller's connection uses that connection to do so."""
 
     _database: PostgresDatabase
 
@@ -209,10 +210,10 @@ class PostgresStore(SqlStore):
     def append_links(
         self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
     ) -> Appended:
-        """Append durably, whatever `durable` says.
+        """Append durably, even if `durable` is false.
 
-        The worker outlives a crash of the server. If the crash lost items, the worker would continue after them and leave a
-        gap.
+        The worker keeps running when the server crashes. If the crash lost appended items, the worker would continue with the
+        next item and leave a gap.
         """
         return self._try(lambda store: store.append_links(worker, job, claim, known, links, True), _BRIEF)
 
@@ -287,14 +288,14 @@ def _settings(url: PostgresUrl, connect_timeout: int | None, login: Login) -> di
     settings: dict[str, object] = {key: value for key, value in defaults.items() if key not in url.known}
     if connect_timeout is not None:
         settings["connect_timeout"] = connect_timeout
-    # Unlike `application_name`, this yields to a name from a service file or the environment.
+    # Unlike `application_name`, this setting does not override a name from a service file or the environment.
     settings["fallback_application_name"] = "rota"
     settings[LOGIN] = login
     return settings
 
 
 def _listen_url(url: PostgresUrl, given: object, schema: str) -> PostgresUrl | None:
-    """Parse `listen_url`, from its keyword or else from the URL. No error quotes it."""
+    """Parse `listen_url`, from its keyword or else from the URL. No error message quotes the URL."""
     if given is not None and not isinstance(given, str):
         raise ConfigError(f"listen_url must be a string, not {type(given).__name__}: pass a direct postgresql:// URL")
     given = given or url.options.get("listen_url")

@@ -86,10 +86,9 @@ class TransferLocker:
             f"{sql_literal(body)}"
         )
         self._execute(f"comment on function {self._function}() is {sql_literal(to_json(lock))}")
-        # The triggers of the existing lock already call the function. Otherwise create them. A transaction that has set
-        # `rota.lifted`, as `bypass_transfer_lock` does, is exempt.
-        if existing is not None:
+        if existing is not None:  # the existing lock's triggers already call the function
             return
+        # The triggers exempt a transaction that has set `rota.lifted`, as `bypass_transfer_lock` does.
         for table in TABLES:
             self._execute(
                 f"create trigger rota_sealed before insert or update or delete on {self._queries.table(table)} for each row "

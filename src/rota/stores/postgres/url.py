@@ -55,7 +55,10 @@ class PostgresUrl(Struct, frozen=True):
     known: Mapping[str, str]
     """The connection parameters from the URL, the service file and the environment, without passwords."""
     ambiguous: bool = False
-    """The database's name has an unescaped `@`, so host and database may be parts of a password, and are never shown."""
+    """Whether the database's name has an unescaped `@` that may follow a password.
+
+    What libpq reads as the host and database may then be parts of the password, so they are never shown.
+    """
 
     @property
     def hosts(self) -> list[str]:
@@ -127,7 +130,7 @@ def libpq_keywords() -> frozenset[str]:
 
 
 def _check_no_stray_password(user: str | None, password: str, where: str, parameters: list[str]) -> None:
-    """Raise if libpq would take a password, or a part of one, for a user, host, database or setting, which errors quote."""
+    """Raise if libpq would read any part of a password as a user, host, database or setting. Errors quote those values."""
     if any(map(has_password_setting, (user or "", where, *parameters))) or re.search("[?&]password=", password):
         raise ConfigError(
             "the Postgres URL has a password in the wrong place: write postgresql://user:password@host:5432/database, or "
@@ -148,7 +151,10 @@ def _joined(scheme: str, user: str | None, password: str, where: str, parts: lis
 
 
 def _parsed(conninfo: str, quotable: bool) -> dict[str, str]:
-    """Return the parameters that libpq finds. Its errors quote the URL, so at most a parameter's name is passed on."""
+    """Return the parameters that libpq finds.
+
+    libpq's errors quote the URL, so they are replaced. If `quotable`, the new error may name an invalid parameter.
+    """
     try:
         known = {name: str(value) for name, value in conninfo_to_dict(conninfo).items() if value is not None}
     except (psycopg.Error, UnicodeError) as error:
@@ -184,8 +190,8 @@ def _service_params(service: str) -> dict[str, str]:
     """Return a service's parameters from the user's or the system's service file. libpq validates them later."""
     from configparser import Error, RawConfigParser  # rarely needed
 
-    users = os.environ.get("PGSERVICEFILE") or str(Path.home() / ".pg_service.conf")
-    for file in (Path(users), Path(os.environ.get("PGSYSCONFDIR") or "/etc") / "pg_service.conf"):
+    user_file = os.environ.get("PGSERVICEFILE") or str(Path.home() / ".pg_service.conf")
+    for file in (Path(user_file), Path(os.environ.get("PGSYSCONFDIR") or "/etc") / "pg_service.conf"):
         parser = RawConfigParser(delimiters="=", comment_prefixes="#", strict=False, default_section="")
         try:
             parser.read(file, "utf-8")

@@ -61,7 +61,7 @@ def check_known(connection: object) -> None:
 
 
 def needs_thread(connection: object) -> bool:
-    """Return whether an async call with this connection, or with none, makes the blocking call in a thread."""
+    """Return whether an async call must run its blocking variant in a thread. `connection` may be `None`."""
     return connection is None or isinstance(connection, Deferring)
 
 
@@ -73,7 +73,10 @@ def any_adapter(connection: object) -> Any:
 
 
 def sync_adapter(connection: object, call: str) -> ConnectionAdapter:
-    """Return the adapter for a synchronous connection. Raises `ConfigError`, naming the method `call`, for an async one."""
+    """Return the adapter for a synchronous connection.
+
+    Raises `ConfigError` for an async connection. `call` is the name of the calling method, for the error message.
+    """
     if isinstance(connection, TwoWayAdapter):
         return cast(ConnectionAdapter, connection)
     adapter = adapter_for(connection)
@@ -142,9 +145,9 @@ async def achecked_dialect(store: Store, adapter: AsyncConnectionAdapter) -> Dia
 
 
 def _check_not_declared(store: Store, adapter: object) -> None:
-    """Raise `ConfigError` if the adapter is a declared transaction that cannot defer calls for another store.
+    """Raise `ConfigError` if the adapter is an `@app.transaction` that cannot defer calls for another store.
 
-    The commit records the work as done, so a crash after the commit would lose what is still to be sent.
+    The commit records the work as done, so a crash after the commit would lose the deferred calls.
     """
     if isinstance(adapter, TwoWayAdapter) and not isinstance(adapter, Deferring):
         raise ConfigError(

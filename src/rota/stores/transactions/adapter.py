@@ -62,7 +62,10 @@ class ConnectionAdapter(Protocol):
         ...
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        """Return the record of the transaction that `run` has just written in, or `None` if none is open or can be followed."""
+        """Return the record of the transaction that `run` has just written in, or `None`.
+
+        `None` means that no transaction is open, or that Rota cannot observe the transaction.
+        """
         ...
 
     def begin(self) -> Watch | None:
@@ -98,7 +101,7 @@ class TwoWayAdapter:
 
 
 class Deferring(TwoWayAdapter):
-    """Stands for a transaction that no store joins. Calls fall back to `after_commit`, and so may block."""
+    """Represents a transaction that no store can write in. Calls fall back to `after_commit`, and so may block."""
 
     @property
     def system(self) -> str:
@@ -153,7 +156,7 @@ class Watch:
         return False
 
     def late_use(self) -> Callable[[], bool]:
-        """Return a function that tells whether the work has used the connection after the commit, and left that uncommitted.
+        """Return a function that reports whether the job's code used the connection after the commit without committing again.
 
         Call this method just before the commit, and the returned function afterwards.
         """

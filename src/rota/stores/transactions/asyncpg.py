@@ -112,7 +112,10 @@ class _Ending:
 
 
 def _unpooled(connection: Any) -> Any:
-    """Return the connection, which a pool wraps in a new proxy each time, or `None` if the proxy does not reveal it."""
+    """Return the connection behind a pool's proxy, or `None` if the proxy does not reveal it.
+
+    A pool creates a new proxy each time it lends a connection. A connection without a proxy is returned as it is.
+    """
     if pooled := getattr(connection, "_con", None):
         return pooled
     is_plain = issubclass(connection.__class__, asyncpg.Connection)  # `isinstance` is true for a pool's proxy too

@@ -43,7 +43,7 @@ def cancel_query(connection: Any) -> bool:
 
 
 def guard_cancel(connection: Any, undo: ExitStack) -> None:
-    """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls it when its asyncio task is cancelled."""
+    """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls `cancel()` if its task is cancelled."""
     psycopg = sys.modules.get("psycopg")
     is_async_psycopg = isinstance(connection, getattr(psycopg, "AsyncConnection", ()))  # false if psycopg is not imported
     if is_async_psycopg and not _can_poll(psycopg):
@@ -66,7 +66,7 @@ def shut_down(duplicate: socket.socket) -> None:
 
 @contextmanager
 def dropped_if_late(connection: Any) -> Iterator[None]:
-    """Shut the connection's socket down unless the block ends in time."""
+    """Shut the connection's socket down unless the block ends within `TIMEOUT`."""
     with socket_of(connection) as duplicate:
         timer = threading.Timer(TIMEOUT, shut_down, [duplicate])
         timer.start()
@@ -112,7 +112,7 @@ def _login_of(connection: Any) -> dict[str, Any]:
 
 
 def _probe(driver: Any, parameters: dict[str, Any]) -> None:
-    """Raise unless the server runs a query in time. A login is no proof, because a pooler completes that by itself."""
+    """Raise unless the server runs a query in time. A login is no proof, because a pooler completes a login by itself."""
     with closing(driver.connect(**parameters | {"connect_timeout": TIMEOUT})) as probe, dropped_if_late(probe):
         probe.autocommit = True
         probe.cursor().execute("select 1")

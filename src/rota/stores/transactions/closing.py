@@ -1,7 +1,7 @@
 """Finds the jobs that closing a psycopg or aiosqlite connection discards.
 
-Blocks, savepoints and plain SQL end transactions without calling `commit` or `rollback`. So the database decides: a job is
-discarded if the connection sees it before the rollback that closing implies, and not after it.
+Blocks, savepoints and plain SQL end transactions without calling `commit` or `rollback`. So the database decides: Rota rolls
+back just before the close, and a job is discarded if the connection sees the job before that rollback but not afterwards.
 """
 
 from __future__ import annotations
@@ -55,7 +55,7 @@ class Closing:
         cause = close_cause()
         try:
             # Errors are suppressed, because the transaction may have failed or the connection may be broken.
-            with _at_risk(self, cause) as transaction, suppress(Exception):  # it has failed, or the connection is broken
+            with _at_risk(self, cause) as transaction, suppress(Exception):
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect

@@ -24,7 +24,7 @@ T = TypeVar("T")
 class DeclaredConnection(TwoWayAdapter):
     """Wraps the adapter of a connection. `check_open` raises once the caller may no longer use the transaction.
 
-    The coroutines never yield if the connection is `blocking`.
+    `blocking` means that the connection is synchronous. The coroutines of this class then never suspend.
     """
 
     def __init__(self, adapter: Any, name: str, check_open: Callable[[], None]) -> None:
@@ -69,7 +69,7 @@ class DeclaredConnection(TwoWayAdapter):
             return await arun_steps(store, self._adapter, steps)
 
     async def flush(self) -> None:
-        """Send the writes that a SQLAlchemy session has kept back."""
+        """Flush the pending writes of a SQLAlchemy session. Do nothing for other connections."""
         flush = getattr(self.native, "flush", None)
         if flush is None:
             return
@@ -79,7 +79,7 @@ class DeclaredConnection(TwoWayAdapter):
 
     @asynccontextmanager
     async def locked(self) -> AsyncIterator[None]:
-        """Wait for the call that is using the connection."""
+        """Hold the connection's lock, after waiting for any other call that is using the connection."""
         if self.blocking:
             with connection_lock(self.native):
                 yield
@@ -137,7 +137,7 @@ class DeclaredConnection(TwoWayAdapter):
 
 
 class AfterCommit(Deferring):
-    """Stands for a transaction that the store cannot join, and keeps the jobs and messages sent in it until the commit."""
+    """Represents a transaction that the store cannot join. Jobs and messages sent in it are deferred until the commit."""
 
     def __init__(self, name: str, watch: Watch, check_open: Callable[[], None]) -> None:
         self.name = name

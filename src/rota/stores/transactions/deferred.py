@@ -49,7 +49,7 @@ class DeferredInsert(Deferred):
         self.jobs = jobs
         self._earlier = pending_inserts(adapter) if any(job.after for job in jobs) else []
         self.stored: dict[str, Inserted] = {}
-        """The result of the insert for each job's id. If a job's key was taken, it names the job that holds the key."""
+        """The result of the insert for each job's id. If a job's key was taken, the result names the key's holder."""
         self._now = now
 
     def __call__(self) -> None:
@@ -69,7 +69,7 @@ class DeferredInsert(Deferred):
             raise
 
     def _write(self) -> None:
-        inserted = self.store.insert([self._after_holders(job) for job in self.jobs], self._now())
+        inserted = self.store.insert([self._with_stored_parents(job) for job in self.jobs], self._now())
         self.stored = dict(zip((job.id for job in self.jobs), inserted, strict=True))
 
     def hold_back(self, ids: Container[str]) -> None:
@@ -85,7 +85,7 @@ class DeferredInsert(Deferred):
                 jobs[at] = replace(job, run_at=None, delay=max(job.delay, _HOLD), max_delay=max_delay)
         self.jobs = jobs
 
-    def _after_holders(self, job: NewJob) -> NewJob:
+    def _with_stored_parents(self, job: NewJob) -> NewJob:
         """Return the job with each parent replaced by the job that holds the parent's key.
 
         A deferred enqueue returns a new id before it knows whether the key is taken. If the key was taken, no job has that id,
@@ -112,9 +112,9 @@ class DeferredCall(Deferred, Generic[T]):
     is_void = False
     """Whether to skip the call. The Django test sandbox sets this if the call was made and one of its jobs has finished."""
     ends_jobs = False
-    """Whether it cancels or deletes its jobs."""
+    """Whether the call cancels or deletes `jobs`."""
     envelope: Envelope | None = None
-    """What it posts to a key."""
+    """The message that the call posts to a key, if any."""
 
     def __init__(self, store: Store, adapter: object, what: str, call: Callable[..., T], jobs: Sequence[str] = ()) -> None:
         super().__init__(store)
@@ -122,7 +122,7 @@ class DeferredCall(Deferred, Generic[T]):
         self._what = what
         self._call = call
         self._inserts = pending_inserts(adapter) if jobs else []
-        """The transaction's earlier inserts. If one finds a job's key taken, the call goes to the job that holds the key."""
+        """The transaction's earlier inserts. If an insert finds a job's key taken, the call goes to the key's holder."""
 
     def _write(self) -> None:
         ids = [_stored_id(self._inserts, id) for id in self.jobs]

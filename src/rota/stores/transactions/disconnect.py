@@ -27,7 +27,7 @@ log = logging.getLogger("rota")
 # Rolls back, begins a new transaction (`and chain`), and makes that one fail, so that it rejects all later statements.
 _ROLL_BACK_AND_FAIL = "rollback and chain; do $$ begin raise 'Rota has interrupted this transaction'; end $$"
 _ROLLED_BACK = ("P0001", "25P01")
-"""The SQLSTATEs of that `raise`, and of that rollback if no transaction is open."""
+"""The expected SQLSTATEs of `_ROLL_BACK_AND_FAIL`: that of its `raise`, and that of its rollback outside a transaction."""
 _POLL_INTERVAL = 0.01
 _resizing = threading.Lock()
 
@@ -44,7 +44,7 @@ def uses_libpq(value: object) -> bool:
 def disconnect(connection: Any, undo: ExitStack) -> bool:
     """End the transaction, and return whether the driver has a way to do that. It blocks.
 
-    On SQLite this only interrupts the running statement. The caller must refuse later ones, which might commit by themselves.
+    On SQLite this only interrupts the running statement. The caller must refuse later statements, which might autocommit.
     """
     if isinstance(connection, sqlite3.Connection):
         connection.interrupt()
@@ -57,17 +57,18 @@ def disconnect(connection: Any, undo: ExitStack) -> bool:
             return True
         undo.callback(_notice_disconnect, connection)
         try:
-            _cancel(connection)  # first, because a pooler forwards it only for a client that is connected
+            # Cancel before the shutdown, because a pooler forwards a cancel request only for a client that is connected.
+            _cancel(connection)
         finally:
             shut_down(duplicate)
     return True
 
 
 def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
-    """End the transaction but keep the connection, for a connection that nothing would replace if it were dropped.
+    """End the transaction but keep the connection. Use this if nothing would replace a dropped connection.
 
-    Blocks until the server replies. The connection is left in a failed transaction, which has no locks and refuses the work's
-    later statements.
+    Blocks until the server replies. The connection is left in a failed transaction, which has no locks and refuses the other
+    thread's later statements.
     """
     try:
         if uses_libpq(connection):
@@ -83,18 +84,21 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
 
 
 def wait_until_closed(connection: Any) -> bool:
-    """Wait until the work's query has left a dropped psycopg connection, and return whether a pool would discard it."""
+    """Wait for the other thread's query on a dropped psycopg connection to end.
+
+    Return whether the connection is now marked as closed, in which case a pool discards it.
+    """
     with suppress(Exception):
-        # psycopg runs one statement at a time under a lock, so this empty statement waits for the work's query. It then fails
-        # on the dropped socket, which marks the connection as closed.
+        # psycopg runs one statement at a time under a lock, so this empty statement waits for the other thread's query. It then
+        # fails on the dropped socket, which marks the connection as closed.
         connection.execute("")
     return bool(connection.closed)
 
 
 def enlarge_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStack) -> None:
-    """Let the psycopg pool of a dropped connection open one more, until `undo` closes.
+    """Let the psycopg pool of a dropped connection open one more connection, until `undo` closes.
 
-    `putconn` would not do: the work returns the connection too, and the pool would replace it twice.
+    `putconn` would not do: the other thread returns the connection too, and the pool would replace it twice.
     """
     pool: Any = getattr(connection, "_pool", None)
     if not is_from(pool, "psycopg_pool") or not pool.max_size:
@@ -120,7 +124,7 @@ def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[
 
 
 def _cancel(connection: Any) -> None:
-    """Cancel the running query, during which Postgres does not notice that its client is gone."""
+    """Cancel the running query. While a query runs, Postgres does not notice that its client is gone."""
     if not cancel_query(connection):
         log.warning("an interrupted query could not be cancelled, so its transaction keeps its locks until the query ends")
 
@@ -141,7 +145,7 @@ async def _aresize(pool: Any, change: int) -> None:
 
 
 async def _roll_back_asyncpg(connection: Any) -> None:
-    """Drop the connection if the server is silent, or if the work's own query does not end in time."""
+    """Drop the connection if the server is silent, or if the job's own query does not end in time."""
     from asyncio import sleep, timeout
 
     try:

@@ -53,7 +53,7 @@ class DjangoConnection:
                 "connections[…] in the thread that enqueues"
             )
         self._written: bool | None = None
-        """Whether the block of `watching` has written, or `None` if no block was watched."""
+        """Whether the code inside `with watching()` has written, or `None` if `watching` was not used."""
 
     @property
     def system(self) -> str:
@@ -148,7 +148,10 @@ class DjangoConnection:
 
 
 class _Watch(Watch):
-    """An atomic block cannot commit early. While it is open, the job's other threads may enqueue through its connection."""
+    """Observes an atomic block, which cannot commit early.
+
+    While the block is open, the job's other threads may enqueue through its connection.
+    """
 
     def __init__(self, connection: Any) -> None:
         super().__init__()
@@ -168,7 +171,7 @@ class _Watch(Watch):
         return bool(self._connection.needs_rollback)
 
     def savepoint(self) -> Callable[[], bool]:
-        """An atomic block on another database counts as a savepoint."""
+        """Like `Watch.savepoint`. An atomic block on another database also counts as a savepoint."""
         others = (each for each in connections.all(initialized_only=True) if each.in_atomic_block)
         markers = [_Marker(each) for each in {self._connection, *others}]
         return lambda: all(marker.is_kept() for marker in markers)
@@ -188,15 +191,18 @@ class _Watch(Watch):
         return True
 
     def close(self) -> None:
-        # If the block was begun in another thread, its exit here has acted on this thread's connection, and not on the watched
-        # one.
+        # Django's connections are per thread. If another thread began the block, the block's exit has acted on this thread's
+        # connection. The watched connection is then still in its transaction, so close it.
         if self._thread is not threading.current_thread():
             self._connection.close()
         self._connection.dec_thread_sharing()
 
 
 class _Marker:
-    """An `on_commit` callback that shows what became of the open atomic blocks. A `TestCase` keeps it, and never calls it."""
+    """An `on_commit` callback that shows whether the open atomic blocks were rolled back.
+
+    Django calls the marker after a commit, and drops it on a rollback. In a `TestCase` the marker stays pending instead.
+    """
 
     def __init__(self, connection: Any) -> None:
         self.is_called = False

@@ -99,7 +99,10 @@ def remember(
     inserted: list[Inserted],
     observer: Observer | None,
 ) -> None:
-    """Add the new jobs to the transaction's record. A list may have jobs of several tasks, and an iterator has one task's."""
+    """Add the new jobs to the transaction's record.
+
+    A list may have jobs of several tasks. All jobs of an iterator belong to one task.
+    """
     if transaction is None or first is None:
         return
     by_task: dict[str, list[str]] = {}
@@ -113,7 +116,10 @@ def remember(
 
 
 def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
-    """Read a task's stored defaults on the caller's connection: one row or none. Return `None` if it may not read them."""
+    """Yield the queries that read a task's stored defaults on the caller's connection.
+
+    Return a list with one row or none, or `None` if the connection may not read the defaults.
+    """
     may_read, _ = yield from _may(store, "rota_tasks")
     if not may_read:
         return None

@@ -34,7 +34,7 @@ async def activity_of(value: object, *, blocking: bool) -> Activity | None:
     """Return what a commit would write, or `None` if that is unknown.
 
     On Postgres the server is asked, so the result is `WRITTEN` or `NONE`, and never `OPEN`. Raises `Aborted` if the transaction
-    has failed. If `blocking`, the coroutine never yields.
+    has failed. If `blocking`, the coroutine never suspends.
     """
     return await _inspect(value, _HAS_WRITTEN, blocking)
 
@@ -81,14 +81,14 @@ async def set_marker(adapter: Any) -> bool:
 
 
 async def release_marker(adapter: Any) -> bool:
-    """Return whether the transaction is still the one of `set_marker`."""
+    """Return whether the transaction is still the one in which `set_marker` set its savepoint."""
     native = adapter.native
-    # The release would also end a later savepoint of SQLAlchemy's, without its knowledge.
+    # The release would also end a later SQLAlchemy savepoint, without SQLAlchemy's knowledge.
     if hasattr(native, "in_nested_transaction") and native.in_nested_transaction():
         return True
     try:
         await _execute(adapter, "release savepoint rota_work")
-    except Exception:  # noqa: BLE001  # each driver has its own; after any other, the transaction is in doubt too
+    except Exception:  # noqa: BLE001  # the error type varies by driver, and any error leaves the transaction in doubt
         return False
     return True
 

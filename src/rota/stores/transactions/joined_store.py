@@ -33,7 +33,7 @@ T = TypeVar("T")
 
 
 class CannotJoin(Exception):
-    """The connection is to the store's database, and still cannot carry a change."""
+    """Jobs cannot be changed on this connection, although it leads to the store's database."""
 
 
 def store_for_changes(
@@ -41,8 +41,10 @@ def store_for_changes(
 ) -> Store:
     """Return the store inside the connection's transaction, or the store itself if the connection commits each statement.
 
-    On Postgres, `cancel_running` gets the running jobs that are to be cancelled.
-    Raises `WrongDatabase` or `NotSupported` if the store is elsewhere, and `CannotJoin`. It blocks.
+    This function blocks. On Postgres, the returned store calls `cancel_running` with the ids of the running jobs to cancel.
+
+    Raises `WrongDatabase` or `NotSupported` if the store is not in the connection's database. Raises `CannotJoin` if the
+    connection cannot be used for another reason.
     """
     adapter = any_adapter(connection)
     if not _is_async(adapter):
@@ -125,8 +127,8 @@ class _ChangingStore(JoinedStore):
     ) -> tuple[list[Changed], list[str]]:
         """Apply `change`, and return the result for each id and the ids of the running jobs that were left out.
 
-        On Postgres, a change that finds running jobs is rolled back and repeated without them. Otherwise a job's worker would
-        wait for its lock, and record no other outcome meanwhile.
+        On Postgres, a change that finds running jobs is rolled back and repeated without them. Otherwise the caller's
+        transaction would keep a running job locked. The job's worker would wait for that lock and record no other outcome.
         """
         running: dict[str, Changed] = {}
 
@@ -157,12 +159,15 @@ class _ChangingStore(JoinedStore):
         return database.is_in_transaction()
 
     def _after_change(self, now: Micros | None) -> None:
-        """Leave the jobs that depend on these to a worker. Settling here would lock other jobs until the caller commits."""
+        """Let a worker update the changed jobs' followers. Updating them here would lock them until the caller commits."""
         self._joined.read("notify_enqueued", {})
 
 
 class _JoinedDatabase:
-    """The queries of a `Database`, with a savepoint for each of its transactions. The store's own database does the rest."""
+    """A `Database` that runs its queries on the caller's connection, with a savepoint in place of each transaction.
+
+    All other attributes are delegated to the store's own database.
+    """
 
     def __init__(self, store: SqlStore, connection: Callable[[], Any], loop: asyncio.AbstractEventLoop | None) -> None:
         self._database = store._database

@@ -136,7 +136,7 @@ class _Watch(Watch):
         self._connection = connection
 
     def has_ended(self) -> bool:
-        """A broken or busy connection has not ended its transaction."""
+        """Return whether the transaction has ended. On a broken or busy connection, the transaction counts as still open."""
         return self.transaction is not None and (
             self.transaction.ended or self._connection.info.transaction_status is TransactionStatus.IDLE
         )
@@ -175,7 +175,7 @@ class _Commands:
                 transaction.report_failed()
             elif command == b"ROLLBACK":
                 forget(self, discarded=True)
-            elif command.startswith(b"BEGIN"):  # a block or plain SQL has ended the previous transaction
+            elif command.startswith(b"BEGIN"):  # so a `transaction()` block or plain SQL has ended the previous transaction
                 forget(self)
         if isinstance(command, bytes) and command.startswith(b"BEGIN"):
             _begun_by[self] = id(current_thread_or_task())
@@ -191,7 +191,7 @@ class _AsyncClosing(AsyncClosing, _Commands):
 
 
 def _is_between_statements(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:
-    """Return whether a transaction is open and runs no statement.
+    """Return whether a transaction is open and no statement is running.
 
     Another thread may close the connection in order to interrupt a statement, and that close must not wait for a query.
     """
@@ -199,8 +199,8 @@ def _is_between_statements(connection: psycopg.Connection[Any] | psycopg.AsyncCo
 
 
 def _activity(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> Activity:
-    closed = (TransactionStatus.IDLE, TransactionStatus.UNKNOWN)
-    return Activity.NONE if connection.info.transaction_status in closed else Activity.OPEN
+    no_transaction = (TransactionStatus.IDLE, TransactionStatus.UNKNOWN)
+    return Activity.NONE if connection.info.transaction_status in no_transaction else Activity.OPEN
 
 
 def _is_autocommit(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:

@@ -239,7 +239,10 @@ class _Watch(Watch):
             event.listen(connection, "after_cursor_execute", self._executed)
 
     def has_ended(self) -> bool:
-        """Return whether an end was seen. An idle driver proves nothing, because it begins only at the first statement."""
+        """Return whether the transaction was seen to end.
+
+        An idle driver does not prove an end, because the driver begins its transaction only at the first statement.
+        """
         return self._ended_by_statement or (self.transaction is not None and self.transaction.ended)
 
     def late_use(self) -> Callable[[], bool]:
@@ -290,18 +293,18 @@ class _SessionWatch(Watch):
         return self._session is not None and not self._session.is_active
 
     def is_discarded(self) -> bool:
-        """Return whether no commit was seen, neither of the session nor directly of its connection."""
-        by_connection = self.transaction is not None and self.transaction.ended and not self.transaction.is_discarded
-        return not (self._has_committed() or by_connection)
+        """Return `True` unless the session was seen to commit, or its connection was seen to commit directly."""
+        connection_committed = self.transaction is not None and self.transaction.ended and not self.transaction.is_discarded
+        return not (self._has_committed() or connection_committed)
 
     def savepoint(self) -> Callable[[], bool]:
-        around = []
+        open_savepoints = []
         each = None if self._session is None else self._session.get_nested_transaction()
         while each is not None:
             if each.nested:
-                around.append(each)
+                open_savepoints.append(each)
             each = each.parent
-        return lambda: all(each in self._committed for each in around)
+        return lambda: all(each in self._committed for each in open_savepoints)
 
     def has_other_connections(self) -> bool:
         return bool(self._others())
@@ -401,7 +404,7 @@ class _Ending:
     def _drop(self, cause: object = DELIBERATE, *, is_commit: bool = False) -> None:
         """Forget the jobs of this transaction or savepoint.
 
-        Jobs that `cause` does not excuse are reported as discarded by accident.
+        `cause` is a value of `close_cause`. Jobs for which `Write.is_accident(cause)` is true are reported as discarded.
         """
         transaction = open_transactions.get(self.connection) if self.is_active else None
         if transaction is None:
@@ -429,7 +432,7 @@ def _release_savepoint(savepoint: _Ending) -> None:
 
 
 class _Aborting:
-    """Overrides for a connection that is being aborted, which its pool must not give to other work."""
+    """Overrides `close` on a connection that is being aborted, so that the pool does not reuse the connection."""
 
     closed: bool
     dialect: Any
@@ -444,7 +447,10 @@ class _Aborting:
 
 class _AsyncClosing:
     def close(self) -> Coroutine[Any, Any, None]:
-        """Read the cause at once: `async with` calls this in the caller's task, and awaits the result in another task."""
+        """Read the cause of the close now, while the caller's exception is visible.
+
+        `async with` calls this method in the caller's task, but awaits the returned coroutine in another task.
+        """
         return _closed(original(self).close(), close_cause())
 
 
@@ -479,20 +485,20 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
             return disconnect(raw, undo)
         # A rollback need not reach the server, and a connection that outlives the job would then stay broken.
         event.listen(connection, "rollback", lambda each: each.invalidate(), once=True)
-        # Detach first: the disconnect wakes the work, which would return the same pool entry.
+        # Detach before disconnecting. The disconnect wakes the job's code, which would return the same entry to the pool.
         if loop is not None and connection.dialect.is_async:
             loop.call_soon_threadsafe(_detach, connection)
         else:
             _detach(connection)
     if is_from(raw, "asyncpg"):
         return True
-    return disconnect(raw, undo)  # without the lock, for which an event loop may wait
+    return disconnect(raw, undo)  # outside the lock, because an event loop may be waiting for the lock
 
 
 def _detach(connection: Connection) -> None:
-    """Let the pool open a new connection instead of this one, unless the work is already returning it.
+    """Detach the connection from its pool, unless the job's code is already returning the connection to the pool.
 
-    This also drops an asyncpg connection, which only its event loop can do.
+    An asyncpg connection is also terminated here, because only its event loop can terminate it.
     """
     if connection.invalidated or not connection.in_transaction():
         return
@@ -519,7 +525,10 @@ def _observed_savepoint(connection: Connection) -> int | None:
 
 
 def _driver_in_transaction(connection: Connection) -> bool:
-    """Return false also if plain SQL or the driver has ended the transaction without SQLAlchemy's knowledge."""
+    """Return whether the connection is in a transaction.
+
+    The driver is asked too, because plain SQL or the driver can end a transaction without SQLAlchemy's knowledge.
+    """
     if connection.closed or connection.invalidated or not connection.in_transaction():
         return False
     raw: Any = connection.connection.driver_connection
@@ -566,13 +575,17 @@ def _in_transaction(connection: Connection) -> Iterator[None]:
         if commits:
             connection.exec_driver_sql("commit")
     except BaseException:
-        if commits and not connection.invalidated:  # none of the caller's work is in it; a broken one is gone
+        # With `commits`, the transaction has none of the caller's work. An invalidated connection has no transaction left.
+        if commits and not connection.invalidated:
             connection.exec_driver_sql("rollback")
         raise
 
 
 def _begin_statement(connection: Connection) -> tuple[str | None, bool]:
-    """Like `begin_statement`, for any database."""
+    """Return the statement that begins a transaction, and whether Rota must commit that transaction itself.
+
+    The statement is `None` if none is needed. This extends SQLite's `begin_statement` to any database.
+    """
     raw = connection.connection.driver_connection
     if connection.dialect.name == "sqlite":
         if is_from(raw, "aiosqlite") and not raw.in_transaction:  # type: ignore[union-attr]

@@ -17,7 +17,7 @@ from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 
 T = TypeVar("T")
 
-_ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|(rollback))\b", re.IGNORECASE | re.DOTALL).match
+_match_ending = re.compile(r"\s*(?:(release|rollback\b.*\bto)|commit|end|(rollback))\b", re.IGNORECASE | re.DOTALL).match
 """Matches a statement that ends a transaction or savepoint. Group 1 is set for a savepoint, and group 2 for a full rollback."""
 
 
@@ -32,7 +32,7 @@ class SqliteConnection:
         return Activity.OPEN if self.native.in_transaction else Activity.NONE
 
     def check(self, dialect: Dialect) -> None:
-        self._execute(dialect.check(None), dialect)  # takes microseconds, and cannot be cached
+        self._execute(dialect.check(None), dialect)  # the check takes microseconds, and cannot be cached
 
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
@@ -44,8 +44,8 @@ class SqliteConnection:
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         """Follow the open transaction, but only in tests and for `begin`.
 
-        sqlite3 reports a rollback only to the connection's trace callback. A connection has just one, so following a
-        transaction replaces any callback that the program has set.
+        sqlite3 reports a rollback only to the connection's trace callback. A connection has only one such callback, so
+        following a transaction replaces any callback that the program has set.
         """
         if not (in_test and self.native.in_transaction):
             return None
@@ -119,7 +119,7 @@ class _Trace:
         connection.set_trace_callback(self._executed)
         if self._transaction is None or self._transaction.ended:
             self._transaction = Uncommitted(lambda: connection, lambda each: each.in_transaction)
-        # A sqlite3 connection supports no weak references. This strong one is dropped by `release`, and so is set again here.
+        # A sqlite3 connection supports no weak references. `release` drops this strong reference, so set it again.
         self._transaction.connection = lambda: connection
         return self._transaction
 
@@ -128,7 +128,7 @@ class _Trace:
         self.thread = threading.get_ident()
         if self._transaction is None:
             return
-        found = _ending(statement)
+        found = _match_ending(statement)
         if found is None or statement.endswith(" rota_mark"):  # Rota's own savepoint, which leaves earlier writes as they are
             return
         ends_savepoint, rolls_back = found.groups()
@@ -150,7 +150,7 @@ _traces: dict[int, _Trace] = {}
 def _in_transaction(connection: sqlite3.Connection) -> Iterator[None]:
     """Join the caller's transaction or, if there is none, begin one according to the connection's settings.
 
-    sqlite3 itself begins one only before a write, and Rota's steps may read first.
+    sqlite3 itself begins a transaction only before a write, and Rota's steps may read first.
     """
     begin, commits = begin_statement(connection, autocommit_mode(connection))
     if begin is None:

@@ -1,4 +1,4 @@
-"""Makes a process's declared transactions on one database wait for each other, in order.
+"""Makes a process's `@app.transaction` transactions on one database wait for each other, in order.
 
 SQLite's own lock does not suffice. It is not fair, and a wait for it ends at the connection's timeout. A waiter could also
 block the event loop that the lock's holder needs in order to finish.

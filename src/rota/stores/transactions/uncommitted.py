@@ -27,7 +27,7 @@ from rota.stores.base.dialect import Dialect, Steps
 log = logging.getLogger("rota")
 
 _MAX_CALLS = 100
-"""The number of a transaction's latest enqueues that are remembered."""
+"""How many of a transaction's latest enqueues are remembered."""
 _LIBRARIES = frozenset({"rota", "asyncio", "contextlib", "asgiref", "concurrent", "threading"})
 """The packages whose frames lie between an insert and the line that enqueued."""
 _NO_COMMIT = "its transaction ended without a commit: commit after that call, or call rollback() if you mean to discard it"
@@ -125,7 +125,10 @@ class Uncommitted:
         self._pid = os.getpid()
 
     def is_open(self) -> bool:
-        """Return whether the transaction may still be open. If the driver hid the end, a later transaction counts too."""
+        """Return whether the transaction may still be open.
+
+        If the transaction ended unnoticed, a later transaction on the same connection is mistaken for it.
+        """
         if self.ended or self._pid != os.getpid():
             return False
         connection = self.connection()
@@ -158,18 +161,21 @@ class Uncommitted:
         self.calls.clear()
 
     def release(self) -> None:
-        """Drop the strong reference that is kept to a connection that supports no weak references."""
+        """Drop the reference to the connection if it is strong. It is strong if the connection supports no weak references."""
         if not isinstance(self.connection, ref):
             self.connection = lambda: None
 
     def abandon(self, cause: object = None) -> None:
-        """Report the jobs that `cause` does not excuse, because the connection is gone."""
+        """End the transaction because its connection is gone, and report the writes that were discarded by accident."""
         if self._pid == os.getpid():  # a forked child ends none of its parent's transactions
             report(call for call in self.calls if call.is_accident(cause))
         self.end(discarded=True)
 
     def visible_steps(self) -> Steps[set[Stored]]:
-        """Return which of the remembered jobs the connection sees, and which links with the remembered names."""
+        """Yield queries, and return the remembered jobs, messages and signals that the connection can see.
+
+        Messages and signals are looked up by job and name, so the result includes earlier ones with the same name.
+        """
         ids = [call.id for call in self.calls if call.link is None]
         jobs = yield "get", {"ids": ids}
         seen: set[Stored] = {(id, None, 0) for id, *_ in jobs}
@@ -183,7 +189,7 @@ class Uncommitted:
         report(call for call in self.calls if (call.id, call.link) in names and call.is_accident(cause))
 
     def report_failed(self) -> None:
-        """Report all writes, because the commit is that of a failed transaction."""
+        """Report all writes as discarded. Call this when a failed transaction is being committed."""
         report(self.calls, _FAILED, logging.ERROR)
 
 
@@ -204,7 +210,7 @@ def has_failed(driver_connection: object) -> bool | None:
 
 
 def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = logging.WARNING) -> None:
-    """Log each line whose writes were discarded."""
+    """Log that these writes were discarded, once for each subject and calling line of source code."""
     last_of_each_line = {(call.subject, call.line): call for call in calls}
     for call in last_of_each_line.values():
         message = f"{call} was discarded because {reason}"
