@@ -167,16 +167,15 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
             continue
         if field.locked or name in ("*", "$outputs"):
             raise ArgumentsError(f"{name} cannot be changed: another job supplies it, or the name is reserved")
-        # `holder` is the container of the stored argument, and `seen` is the container of its shown form.
-        holder: Any = unnamed if isinstance(place, int) else payload
-        seen = shown["*"] if isinstance(place, int) else shown
+        stored_arguments: Any = unnamed if isinstance(place, int) else payload
+        shown_arguments = shown["*"] if isinstance(place, int) else shown
         if text:
             typed[place] = read_value(task, name, text)
             old_shown = old_stored = None
             if field.place is not None:
-                old_shown = seen[place]
-                old_stored = _loads(bytes(holder[place]).decode())
-            holder[place] = _with_secrets(name, typed[place], old_shown, old_stored)
+                old_shown = shown_arguments[place]
+                old_stored = _loads(bytes(stored_arguments[place]).decode())
+            stored_arguments[place] = _with_secrets(name, typed[place], old_shown, old_stored)
         elif isinstance(place, int):
             raise ArgumentsError(f'{name} is passed by position, so it cannot be left out: enter a value, or "" for no text')
         else:
@@ -347,17 +346,21 @@ def _with_secrets(name: str, typed: Any, shown: Any, stored: Any) -> Any:
 def _items_with_secrets(name: str, typed: list[Any], shown: list[Any], stored: Any) -> list[Any]:
     """Return the typed list with the stored secrets in place of their placeholders.
 
-    An item keeps its secrets if it is unchanged, or if it is the only item with secrets that was changed.
+    Each typed item is paired with the old item that it came from, and gets that item's secrets. To be paired, an item must be
+    unchanged, merely moved, or the only changed item with a placeholder. A placeholder in an item that cannot be paired
+    raises `ArgumentsError`.
     """
     # The indexes of the typed items that have a placeholder and differ from the item that was shown at the same index.
     edited = [index for index, item in enumerate(typed) if _has_placeholder(item) and shown[index : index + 1] != [item]]
     items = []
     for index, item in enumerate(typed):
-        is_unique = shown.count(item) == 1
-        old_index = shown.index(item) if index in edited and is_unique else index  # the item may only have moved
+        was_shown_once = shown.count(item) == 1
+        has_moved = index in edited and was_shown_once
+        old_index = shown.index(item) if has_moved else index
         # If items were added or removed, an index alone does not identify the old item.
-        has_counterpart = old_index < len(shown) and (len(typed) == len(shown) or is_unique)
-        if has_counterpart and (shown[old_index] == item or edited == [index]):
+        is_identified = old_index < len(shown) and (len(typed) == len(shown) or was_shown_once)
+        is_only_edit = edited == [index]
+        if is_identified and (shown[old_index] == item or is_only_edit):
             items.append(_with_secrets(name, item, shown[old_index], stored[old_index]))
         else:
             items.append(_with_secrets(name, item, shown=None, stored=None))

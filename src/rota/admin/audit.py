@@ -33,7 +33,7 @@ _KEPT = RETENTION[HOUR]
 _TAIL = 12
 """How many characters at the end of an id identify a job here. They are random."""
 _MAX_NAMED = 5
-_PASSING = ("edit", "run")
+_ACTIONS_THAT_KEEP_PAUSE = ("edit", "run")
 """The actions that leave a paused schedule paused. Their records do not replace its last record in `AUDIT_SUBJECTS`."""
 PAST_TENSE = {
     Transition.RETRY: "retried",
@@ -191,7 +191,7 @@ def _row(record: AuditRecord) -> SeriesRow:
 
 def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[SeriesRow]:
     rows = [SeriesRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
-    if record.subject and record.action not in _PASSING:
+    if record.subject and record.action not in _ACTIONS_THAT_KEEP_PAUSE:
         rows.append(SeriesRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data))
     return rows
 
@@ -221,8 +221,9 @@ def records(store: Store, limit: int, before: Micros | None, now: Micros | None,
     last = latest if before is None else min(before - 1, latest)
     span = 10 * SECOND
     found: list[AuditRecord] = []
-    # The loop goes back in time. `last` is the end of the next period, and each period is six times as long as the one before.
-    while last >= first and len(found) < limit:  # a read has no limit, so ever longer periods are read
+    # A read cannot be limited to a number of rows, so the loop goes back in time, one period after another. `last` is the end
+    # of the next period, and each period is six times as long as the one before.
+    while last >= first and len(found) < limit:
         start = max(first, min(last, present) - span)
         _, rows = table.read([SeriesRange(AUDIT, start, last)], now)
         found += sorted((each for _, each in decoded(rows, AUDIT, AuditRecord)), key=lambda each: -each.at)

@@ -25,7 +25,7 @@ _MAX_ITEMS = 200_000
 class Running(Struct, frozen=True):
     """The running jobs. A call of a batch task is listed once, as its leader.
 
-    The leader is `cancelling` here only if all the items of the call are.
+    The leader is `cancelling` here only if all the items of the call are `cancelling`.
     """
 
     jobs: list[JobRow]

@@ -203,7 +203,7 @@ class BulkChange:
 
 
 def enqueued_by(began: Micros, rows: Iterable[JobRow]) -> Iterator[JobRow]:
-    """Leave out the jobs that arrived after the user saw the count."""
+    """Leave out the jobs that were enqueued after `began`, the time at which the user saw the count."""
     return (row for row in rows if row.created_at <= began)
 
 
@@ -258,7 +258,7 @@ def change_matching(
     followers: bool = False,
     on_change: Callable[[list[Changed]], object] | None = None,
 ) -> BulkStep:
-    """Retry, cancel, delete or edit the next 500 matching jobs at most, in one transaction.
+    """Retry, cancel, delete or edit up to 500 more matching jobs, in one transaction.
 
     Jobs enqueued after `began` (see `count_jobs`) are spared, and so is a job that leaves the search's states during the step.
     The steps go from the newest job to the oldest, so a retried job that fails again is not retried twice. `kept` is

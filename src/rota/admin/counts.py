@@ -17,9 +17,9 @@ DUE_STATES = frozenset({State.QUEUED, State.HELD})
 
 
 def unfinished_by_queue(store: Store, now: Micros | None = None) -> list[Unfinished]:
-    """Return `Store.unfinished`, with an earlier `oldest` where a job that waits for others can be released or cancelled.
+    """Return `Store.unfinished`, with `oldest` adjusted for the jobs that wait for other jobs.
 
-    Such a job counts as due from the time at which a worker would release or cancel it.
+    Such a job counts as due from the time at which a worker would release or cancel it. That can make `oldest` earlier.
     """
     since: dict[tuple[str, State], Micros] = {}
     for count in extended(store).unsettled_counts(now):

@@ -40,38 +40,53 @@ _PASSED_OVER_AFTER: Micros = 10 * SECOND
 def explanation(
     store: Store, registry: LimitRegistry | None, job: JobRow, now: Micros | None, tasks: Mapping[str, TaskTraits] | None = None
 ) -> Explanation:
-    """Explain the job's state, using a few reads. `tasks` are the app's, by name."""
+    """Explain the job's state, using a few reads. `tasks` has the traits of the app's tasks, by name."""
     sees_all = not is_confined(store)
     store = previews(store)
     current = store.vitals().now if now is None else now
-    lock = extended(store).sealed()
+    transfer_lock = extended(store).sealed()
     task = (tasks or {}).get(job.task)
     blamed = is_blamed(store, job)
     call = last_call(store, job)
     if job.state.final:
         job = replace(job, outdated=is_replaced(store, job))
-        return explain(job, current, seal=lock, task=task, blamed=blamed, call=call, cause=first_cause(store, job))
+        return explain(job, current, seal=transfer_lock, task=task, blamed=blamed, call=call, cause=first_cause(store, job))
     partition = _blocking_partition(store, registry, job, now) if job.state in (State.HELD, State.QUEUED) else None
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)
     ahead = _position(store, job) if job.state is State.QUEUED and sees_all else None
     pauses = [] if job.state is State.RUNNING else store.pauses()
-    of_task = task_pauses(pauses, current).get(job.task)
-    pause = queue_pause(job.queue, pauses, current) or of_task
+    task_pause = task_pauses(pauses, current).get(job.task)
+    pause = queue_pause(job.queue, pauses, current) or task_pause
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     # The workers whose version of the task is recent enough for this job.
     able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
-    stalls = [] if lock is not None or locked or job.blocked else _stalls(store, job, able, current)
+    stalls = [] if transfer_lock is not None or locked or job.blocked else _stalls(store, job, able, current)
     # A queued job waits for a slot only if nothing else keeps it from running.
-    needs_slot = job.state is State.QUEUED and not (lock or pause or locked or stalls or partition)
+    needs_slot = job.state is State.QUEUED and not (transfer_lock or pause or locked or stalls or partition)
     load = _occupancy(store, job, able, pauses, current) if needs_slot and sees_all else None
     wait = wait_of(store, job, current)
     items = _waiting_items(store, job, current)
     alone = job.state is State.RUNNING and is_alone(store, job)
     return explain(
-        job, current, workers, partition, holders, ahead, pause, lock, locked, wait, stalls, load, task, items, blamed, alone,
-        call,
-    )  # fmt: skip
+        job,
+        current,
+        workers=workers,
+        room=partition,
+        holders=holders,
+        ahead=ahead,
+        pause=pause,
+        seal=transfer_lock,
+        locked=locked,
+        wait=wait,
+        stalls=stalls,
+        load=load,
+        task=task,
+        items=items,
+        blamed=blamed,
+        alone=alone,
+        call=call,
+    )
 
 
 def _waiting_items(store: Store, job: JobRow, now: Micros) -> int | None:
@@ -96,7 +111,7 @@ def _occupancy(
 
 
 def _stalls(store: Store, job: JobRow, workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
-    """Return the stalled workers that could run the job. Reads nothing unless it has been due for a minute."""
+    """Return the stalled workers that could run the job. Reads nothing unless the job has been due for a minute."""
     own = Count(queue=job.queue, task=job.task, state=job.state, jobs=1, oldest=job.due)
     return stalled_workers(store, [own], workers, now)
 

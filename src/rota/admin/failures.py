@@ -75,8 +75,9 @@ class Failures(Struct, frozen=True):
 def failure_groups(
     store: Store, *, queue: str | None = None, task: str | None = None, since: Micros | None = None, retrying: bool = False
 ) -> Failures:
-    """Group the 10,000 most recent failures, and a share of every other task's, by task, exception type and message.
+    """Group recent failures by task, exception type and message.
 
+    The 10,000 most recent failures are read. If they crowd out a task, a share of that task's failures is read too.
     `since` leaves out earlier failures. With `retrying`, jobs that wait for a retry are included, up to the same number.
 
     >>> from rota import Rota
@@ -115,13 +116,13 @@ class FailingJobs(Struct, frozen=True):
         failed, lacking = _of_each_task(store, self.failed, counts, scope, retrying=False)
         waiting, lacking_waiting = _of_each_task(store, self.retrying, counts, scope, retrying=True)
         start = since or 0
-        # A task that was read back to before the period lacks no failure within it.
+        # If a task's failures were read back to before `since`, all of its failures since then were read.
         lacking -= {job.task for job in failed if job.failed_at < start}
         lacking |= lacking_waiting
         # By id, each job and whether it waits for a retry.
         jobs = {job.id: (job, True) for job in waiting} | {job.id: (job, False) for job in failed}
-        read = [(job, is_retried) for job, is_retried in jobs.values() if job.failed_at >= start]
-        chosen = ((job, is_retried) for job, is_retried in read if _has_error(scope, job))
+        read = [(job, awaits_retry) for job, awaits_retry in jobs.values() if job.failed_at >= start]
+        chosen = ((job, awaits_retry) for job, awaits_retry in read if _has_error(scope, job))
         with_retrying = self.retrying is not None
         search = Search(() if with_retrying else (State.FAILED,), scope.queue, failing=with_retrying)
         groups = _grouped(chosen, search, folds(scope), lacking)
@@ -206,10 +207,10 @@ def _grouped(
     samples: dict[_Key, FailedJob] = {}
     varied: set[_Key] = set()
     mask = lru_cache(MAX_GROUPS)(masked)
-    for job, is_retried in jobs:
+    for job, awaits_retry in jobs:
         key = job.task, job.error_type, mask(job.error)
         sizes[key] += 1
-        retries[key] += is_retried
+        retries[key] += awaits_retry
         sample = samples.setdefault(key, job)
         if job.error != sample.error:
             varied.add(key)
@@ -251,7 +252,8 @@ def _by_size(groups: Iterable[FailureGroup]) -> list[FailureGroup]:
 def _folded(groups: list[FailureGroup]) -> list[FailureGroup]:
     """Keep a few groups of one task and exception type, and sum the rest in one group.
 
-    A group is preferred if it has a tenth of the jobs, or if it is the largest whose message begins with its first word.
+    A group is preferred if it has at least a tenth of the jobs. It is also preferred if it is the largest of the groups whose
+    messages begin with the same word.
     """
     if len(groups) <= _MAX_MESSAGES + 1:
         return groups
@@ -284,7 +286,7 @@ def read_failures(store: Store, retrying: list[FailedJob] | None) -> FailingJobs
     failed = _bounded(store, extended(store).failures(_limit(store) + 1))
     ids = {job.id for job in failed}
     if retrying:
-        retrying = type(retrying)(job for job in retrying if job.id not in ids)  # a `Partial` stays one
+        retrying = type(retrying)(job for job in retrying if job.id not in ids)  # keeps the type `Partial`
     return FailingJobs(failed, retrying)
 
 

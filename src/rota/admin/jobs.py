@@ -271,22 +271,23 @@ def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[st
     def sort_key(row: JobRow) -> tuple[int, int, str]:
         if transition is Transition.RETRY:
             return retry_order(row)
-        # Ids grow with time, so `-age` sorts the newest job first. Blocked jobs that have never run come first, newest first,
-        # because a follower is newer than its parents. Unfinished jobs that have run come next, oldest first, because a job
-        # that gathers is older than its children. All other jobs come last.
-        age = UUID(row.id).int
+        # Ids grow with time, so `-recency` sorts the newest job first.
+        # Blocked jobs that have never run come first, newest first, because a follower is newer than its parents.
+        # Unfinished jobs that have run come next, oldest first, because a job that gathers is older than its children.
+        # All other jobs come last.
+        recency = UUID(row.id).int
         if row.blocked and not row.claim:
-            return 0, -age, row.id
+            return 0, -recency, row.id
         if row.claim and not row.state.final:
-            return 1, age, row.id
-        return 2, -age, row.id
+            return 1, recency, row.id
+        return 2, -recency, row.id
 
     ids = [id for *_, id in sorted(map(sort_key, rows))]
     return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
 
 
 def was_applied(transition: Transition, changed: Changed, only: Collection[State] = ()) -> bool:
-    """Return whether the transition was applied or, for a running job, requested. `only` is that of the change."""
+    """Return whether the transition was applied or, for a running job, requested. `only` is as in `change`."""
     if only and changed.before not in only:
         return False
     if transition is Transition.RETRY and changed.before in WAITING:  # it gets its attempts back, and may keep its state

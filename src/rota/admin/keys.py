@@ -20,7 +20,7 @@ _PAGE = 1_000
 _NEWEST = 10
 """How many jobs of a key are compared. Ids come from the senders' clocks, so the highest need not be the newest."""
 _AFTER_REQUESTS = (NO_TASK, "~")
-"""Sorts after the keys of requests, which are not unique keys, and before all others."""
+"""Sorts after the keys of requests, which are not unique keys, and before all other keys."""
 
 
 def held(

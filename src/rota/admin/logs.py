@@ -33,7 +33,7 @@ def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] 
     steps = extended(store).preview_reader().steps(id)
     values = [(step.result, redactor.step(step.name, step.result)) for step in steps if step.result]
     lines = _without(lines, secrets_in([*_values(job, redactor), *values]))
-    if redactor.has_own_words:  # the worker of a call has hidden only what the default words name
+    if redactor.has_own_words:  # the worker of a batch call has hidden only the secrets that the default words match
         lines = [line for row in rows for line in _without_items(store, row, lines, redactor)]
     return lines
 

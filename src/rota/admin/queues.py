@@ -121,7 +121,7 @@ def queue_of(
 
 
 def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
-    """Return the pauses of queues that have not expired, that of all queues included."""
+    """Return the unexpired pauses of queues, including the pause of all queues."""
     return [pause for pause in pauses if paused_task(pause.queue) is None and (pause.until is None or pause.until > now)]
 
 
@@ -197,7 +197,7 @@ def task_pause_warning(app: App, task: str) -> str | None:
 
 
 def resume_warning(app: App, queue: str) -> str | None:
-    """Return a warning if a queue that was resumed is still paused with all others."""
+    """Return a warning if a resumed queue stays paused because all queues are paused."""
     if queue == EVERY or ALL_QUEUES not in app.store.paused(app.now()).queues:
         return None
     return f"queue {queue!r} stays paused, because every queue is: end that pause with {resume_command(ALL_QUEUES)}"

@@ -56,7 +56,7 @@ class Schedule(Struct, frozen=True):
     task: str
     name: str
     cron: str
-    """The active expression or, for a new schedule, the declared one. That of an `Every` starts with `@every`."""
+    """The active expression or, for a new schedule, the declared one. The expression of an `Every` starts with `@every`."""
     zone: str
     status: Status
     """One of these:
@@ -140,7 +140,10 @@ def schedules(
     wanted: Selection | None = None,
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
 ) -> list[Schedule]:
-    """Return schedules, ordered by task and name. Read-only. Under one name, a schedule that this app declares comes first."""
+    """Return schedules, ordered by task and name. Read-only.
+
+    If this app declares a schedule with the same task and name as a stored schedule, only the declared schedule is listed.
+    """
     wanted = wanted or Selection()
     present, rows = store.schedules(now)
     entries = {} if registry is None else registry.entries
@@ -190,13 +193,13 @@ def timing_in_words(schedule: Schedule) -> str | None:
 
 
 def timing_warning(schedule: Schedule) -> str | None:
-    """Return why the expression probably does not mean what its author wanted, if so."""
+    """Return a warning if the expression probably does not mean what its author wanted."""
     problem = None if schedule.cron.startswith("@every") else misleading_step(schedule.cron)
     return problem and f"{problem}; list the times instead, or use an interval"
 
 
 def local_time(at: Micros, zone: str) -> str:
-    """Return a run's time in its schedule's zone, or in UTC if this process lacks that."""
+    """Return a run's time in its schedule's zone, or in UTC if this process lacks that time zone."""
     moment = to_datetime(at)
     with suppress(ConfigError, OverflowError):
         moment = moment.astimezone(load_zone(zone))
@@ -259,7 +262,7 @@ def extra_run(
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
     tenant: Tenant | None = None,
 ) -> NewJob:
-    """Return a new job of a declared or stored schedule, due now. `name` is as it is stored.
+    """Return a new job of a declared or stored schedule, due now. `name` is the stored name, with any tenant's prefix.
 
     Raises `ConfigError` unless exactly one schedule matches.
     """
@@ -316,16 +319,16 @@ def _listed(
     row: ScheduleRow, status: Status, job: NewJob | None, catch_up: Micros | None, *, is_stored: bool = False
 ) -> Schedule:
     return Schedule(
-        row.task,
-        row.name,
-        row.cron,
-        row.zone,
-        status,
-        _next_runs(row),
-        row.last_at,
-        row.missed,
-        is_stored,
-        job,
-        catch_up,
-        last_runs(row),
+        task=row.task,
+        name=row.name,
+        cron=row.cron,
+        zone=row.zone,
+        status=status,
+        upcoming=_next_runs(row),
+        last_at=row.last_at,
+        missed=row.missed,
+        stored=is_stored,
+        job=job,
+        catch_up=catch_up,
+        runs=last_runs(row),
     )

@@ -138,7 +138,8 @@ class Search(Struct, frozen=True):
             states = (*WAITING, State.FAILED)
         elif not states and self.stranded:
             states = (State.CANCELLED,)
-        if self.by_signal and (not states or State.SCHEDULED in states):  # so a change spares a job whose signal has just come
+        if self.by_signal and (not states or State.SCHEDULED in states):
+            # With this filter, a bulk change skips a job whose signal has just arrived.
             states = (State.SCHEDULED,)
         return Filter(states, self.queue, self.task, self.key, self.worker)
 
@@ -298,7 +299,7 @@ def all_matches(
     """Yield every matching job. The store is read in bounded steps as the iterator advances."""
     read = cache(lambda: all_waits(store))  # cheaper than examining every job, and needed only once
     while True:
-        scan = _Scan(store, search, before, args_contain, now, redactor, oldest_first, read)
+        scan = _Scan(store, search, before, args_contain, now, redactor, oldest_first, waits=read)
         yield from scan.matches(first_batch=_BATCH)
         if (before := scan.before) is None:
             return
@@ -325,7 +326,7 @@ def search_scheduled(
 
     A page's `before` has a due time beside the id, so it stays valid after that job has run. A job's id alone works too.
     """
-    selector = _Scan(store, search, None, args_contain, now, redactor)
+    selector = _Scan(store, search, before=None, match_args=args_contain, now=now, redactor=redactor)
     candidates = extended(store).scan_scheduled(search.filter, _due_and_id(store, before) if before else None)
     jobs: list[JobRow] = []
     scanned = loaded = 0
@@ -361,7 +362,16 @@ def filter_of(search: Search) -> Filter:
 
 
 class _Scan:
-    """One bounded pass over the jobs. `scanned` and `before` give the position after the last yielded job."""
+    """One bounded pass over the jobs that may match a search.
+
+    `_examine` yields candidates, in the order of their ids. `matches` handles them in batches, each in three stages:
+
+    1. `_read` takes candidates until enough of them may match.
+    2. `_load` gets the rows of those candidates.
+    3. `_select` tests the rows against the search.
+
+    After `matches` has yielded a job, `before` is that job's id, and `scanned` is the number of jobs examined up to it.
+    """
 
     def __init__(
         self,
@@ -384,7 +394,7 @@ class _Scan:
         self._oldest_first = check_flag("oldest_first", oldest_first)
         self._query = parse_query(search.query or "")
         # The jobs whose ids the query names. If there are any, only they are examined.
-        self._named = store.get(list(dict.fromkeys(self._query.ids))) if self._query.ids else []
+        self._named_jobs = store.get(list(dict.fromkeys(self._query.ids))) if self._query.ids else []
         self._floor, self._ceiling = "", "g"  # every id sorts between these, since it is hexadecimal
         if now is None:  # ids do not follow a test clock
             if search.since is not None:
@@ -397,47 +407,47 @@ class _Scan:
         elif not oldest_first and is_id(self._ceiling):
             before = min(before or self._ceiling, self._ceiling)
         self.scanned = 0
-        self._text = 0  # the characters of arguments loaded so far
+        self._loaded_characters = 0  # counts the jobs' arguments only
         self.before = before
         # The rows that were read while finding candidates, so that `_load` need not read them again.
-        self._loaded: dict[str, JobRow] = {}
+        self._rows_already_read: dict[str, JobRow] = {}
         # The ids of the jobs that wait for the search's signal, or `None` if no such list is available.
-        self._awaiting = None if self._named else _awaiting(store, search, waits or (lambda: read_waits(store)))
-        self._most = MAX_SCANNED
+        self._awaiting_ids = None if self._named_jobs else _awaiting(store, search, waits or (lambda: read_waits(store)))
+        self._max_scanned = MAX_SCANNED  # `_examine` raises this limit if the store filters the jobs
         self._candidates = _workflows(store, self._examine(before)) if search.workflow else self._examine(before)
-        self._last_read: str | None = None
+        self._last_read: str | None = None  # the id of the last candidate that `_read` took
 
     def matches(self, first_batch: int) -> Iterator[JobRow]:
-        """Yield the matching jobs until the end, where `before` becomes `None`, or until a limit is reached."""
+        """Yield the matching jobs, until a limit is reached or no job is left. If no job is left, `before` becomes `None`."""
         loaded = 0
         size = min(first_batch, _BATCH)
-        while self.scanned < self._most and loaded < MAX_LOADED and self._text < _MAX_LOADED_TEXT:
+        while self.scanned < self._max_scanned and loaded < MAX_LOADED and self._loaded_characters < _MAX_LOADED_TEXT:
             examined, wanted, ended = self._read(min(size, MAX_LOADED - loaded))
             rows = self._load(wanted)
             found = {row.id: row for row in self._select(rows)}
-            for id, jobs in examined:
+            for id, jobs_examined in examined:
                 self.before = id
-                self.scanned += jobs
+                self.scanned += jobs_examined
                 if id in found:
                     yield found[id]
             if ended:
                 self.before = None
                 return
             loaded += len(wanted)
-            self._text += sum(len(row.args) for row in rows)
+            self._loaded_characters += sum(len(row.args) for row in rows)
             size = min(2 * size, _BATCH)
 
     def among(self, ids: list[str]) -> list[JobRow]:
         """Return those of these jobs that match, for a caller that has its own order. `Search.workflow` is not tested."""
-        if self._named:
-            ids = [row.id for row in self._named if row.id in ids]
-        if self._awaiting is not None:
-            ids = [id for id in ids if id in self._awaiting]
+        if self._named_jobs:
+            ids = [row.id for row in self._named_jobs if row.id in ids]
+        if self._awaiting_ids is not None:
+            ids = [id for id in ids if id in self._awaiting_ids]
         return [] if self._has_secret_key() else self._select(self._load(ids))
 
     def has_more(self) -> bool:
         """Return whether any job is left to examine. This consumes a candidate, so call it last."""
-        # If the last read went beyond the last yielded job, the rest of that read is still left.
+        # `_read` may have taken candidates that come after the last yielded job. Those candidates are left.
         if self._last_read != self.before:
             return True
         return any(self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1))
@@ -459,7 +469,7 @@ class _Scan:
             scanned += jobs
             if passes:
                 wanted.append(id)
-            if len(wanted) >= size or scanned >= self._most:
+            if len(wanted) >= size or scanned >= self._max_scanned:
                 return examined, wanted, False
         return examined, wanted, True
 
@@ -467,27 +477,29 @@ class _Scan:
         return self._search.fair is not None and isinstance(self._redactor.fair_key(self._search.fair), Hidden)
 
     def _examine(self, before: str | None) -> Iterator[_Candidate]:
+        """Yield the candidates after the position `before`. A search for a redacted fairness key has none."""
         if self._has_secret_key():
             return
-        if (steps := self._filtered(before)) is None:
-            yield from ((id, passes, 1) for id, passes in self._unfiltered(before))
+        if (steps := self._store_filtered_scan(before)) is None:
+            yield from ((id, passes, 1) for id, passes in self._plain_scan(before))
             return
-        self._most = MAX_FILTERED
+        self._max_scanned = MAX_FILTERED
         for step in steps:
-            # The jobs that the store left out are counted with the last id that it examined.
+            # `step.last` is the last id that the store examined. Its candidate also counts the jobs that the store left out.
+            # If that job was left out itself, it becomes a candidate that cannot match.
             left_out = step.examined - len(step.ids)
             for id in step.ids:
                 yield id, True, (1 + left_out if id == step.last else 1)
             if not step.ids or step.ids[-1] != step.last:
                 yield step.last, False, left_out
 
-    def _filtered(self, before: str | None) -> Iterator[ScanStep] | None:
+    def _store_filtered_scan(self, before: str | None) -> Iterator[ScanStep] | None:
         """Return a scan in which the store leaves out the jobs that cannot match.
 
         Return `None` if ids, signal waits or a key select the jobs more cheaply, or if the store has nothing to test.
         """
         search, store = self._search, extended(self._store)
-        if self._named or self._awaiting is not None or search.key is not None or not implements(store, "scan_text"):
+        if self._named_jobs or self._awaiting_ids is not None or search.key is not None or not implements(store, "scan_text"):
             return None
         if search.owner is not None and not self._oldest_first:
             return store.scan_owned(self._filter, search.owner, before)
@@ -498,11 +510,12 @@ class _Scan:
             self._filter, text or _FOLLOWERS, before, oldest_first=self._oldest_first, attempted=search.by_failure
         )
 
-    def _unfiltered(self, before: str | None) -> Iterator[tuple[str, bool]]:
+    def _plain_scan(self, before: str | None) -> Iterator[tuple[str, bool]]:
         """Yield each candidate's id and whether it passes the filter, from the first source that suits the search."""
-        if self._named or self._awaiting is not None:
-            self._loaded = {row.id: row for row in self._named if self._filter.key in (None, row.given_key)}
-            ids = [id for id in self._awaiting or self._loaded if self._is_past(id, before)]
+        if self._named_jobs or self._awaiting_ids is not None:
+            self._rows_already_read = {row.id: row for row in self._named_jobs if self._filter.key in (None, row.given_key)}
+            known_ids = self._awaiting_ids or self._rows_already_read
+            ids = [id for id in known_ids if self._is_past(id, before)]
             yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
             return
         if self._oldest_first or (self._search.by_failure and implements(self._store, "scan_from")):
@@ -513,7 +526,7 @@ class _Scan:
             yield from extended(self._store).scan(self._filter, before)
             return
         while rows := self._store.find(self._filter, _BATCH, before):
-            self._loaded.update((row.id, row) for row in rows)
+            self._rows_already_read.update((row.id, row) for row in rows)
             yield from ((row.id, True) for row in rows)
             if len(rows) < _BATCH:
                 return
@@ -526,8 +539,8 @@ class _Scan:
         return id > before if self._oldest_first else id < before
 
     def _load(self, ids: list[str]) -> list[JobRow]:
-        if self._loaded or not ids:
-            return [self._loaded.pop(id) for id in ids]
+        if self._rows_already_read or not ids:
+            return [self._rows_already_read.pop(id) for id in ids]
         return self._store.get(ids)
 
     def _select(self, rows: list[JobRow]) -> list[JobRow]:
@@ -544,7 +557,7 @@ class _Scan:
             and (search.since is None or row.created_at >= search.since)
             and (search.until is None or row.created_at < search.until)
         ]
-        if self._awaiting is not None:
+        if self._awaiting_ids is not None:
             rows = [row for row in rows if row.state is State.SCHEDULED and row.listening]
         elif search.by_signal:
             rows = [row for row in rows if awaits(self._store, row, search.signal)]
@@ -570,7 +583,7 @@ class _Scan:
         if search.stranded:
             stranded = set(find_stranded(self._store, rows))
             rows = [row for row in rows if row.id in stranded]
-        has_terms = bool(self._query.terms and not self._named)
+        has_terms = bool(self._query.terms and not self._named_jobs)
         if has_terms or search.text:
             rows = [row for row in rows if self._has_text(row, types.get(row.id, ""), has_terms)]
         return rows
@@ -581,7 +594,7 @@ class _Scan:
         If the row is a preview, its whole arguments are loaded here, one job at a time.
         """
         whole, text = whole_call(self._store, row), self._search.text
-        self._text += len(whole.args) - len(row.args)
+        self._loaded_characters += len(whole.args) - len(row.args)
         if has_terms and not matches(self._query, whole, self._redactor.searchable(whole), error_type):
             return False
         return not text or self._match_args(whole, text)

@@ -1,4 +1,4 @@
-"""Asks a job's worker where the job is."""
+"""Asks a running job's worker for the job's stack trace."""
 
 from __future__ import annotations
 

@@ -42,7 +42,7 @@ class App(Protocol):
 
 
 class Asked(Struct, frozen=True):
-    """The workers for which a request was stored, and those that it addressed in vain."""
+    """The workers for which a request was stored, and the addressed workers that are unable to obey it."""
 
     request: WorkerRequest
     workers: list[WorkerRow]
@@ -54,7 +54,7 @@ class Asked(Struct, frozen=True):
         return f"asked {describe_workers(self.workers)} to {_VERBS[self.request]}"
 
     def check(self) -> None:
-        """Raise `NotSupported` if a worker is unable."""
+        """Raise `NotSupported` if a worker is unable to obey the request."""
         by_reason: dict[str, list[WorkerRow]] = {}
         for worker in self.unable:
             by_reason.setdefault(_why_unable(worker), []).append(worker)
@@ -88,7 +88,7 @@ async def asteer(app: App, request: WorkerRequest, name: str, wait: bool, timeou
 
 
 def deadline_of(wait: bool, timeout: Timeout) -> float:
-    """Return when a wait ends, from `monotonic`. Raises `ConfigError`."""
+    """Return the time on the `monotonic` clock at which a wait ends. Raises `ConfigError`."""
     check_flag("wait", wait)
     if timeout is not None and not wait:
         raise ConfigError("a timeout has no effect without waiting: add wait=True, or --wait on the command line")
@@ -166,7 +166,7 @@ def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
 def _is_pending(store: Store, worker: WorkerRow, request: WorkerRequest, now: Micros) -> bool:
     if worker.lease_until <= now:
         raise RotaError(f"worker {worker.name} has lost its lease, so it may not have obeyed: check its process")
-    # A later request to stop also fulfils one to be quiet.
+    # A later request to stop also fulfils a request to be quiet.
     # Any other later request has replaced ours, so the worker will never obey it.
     if worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP):
         raise RotaError(f"worker {worker.name} has since got the request {worker.request!r}: see rota audit")

@@ -104,32 +104,36 @@ def retry_with_followers(
     # `causes` has an entry for each follower that was found. A job without an entry is one of the given `ids`.
     edges, causes = cancelled_followers(store, ids)
     results = {id: Changed(id, None, None) for id in ids}
-    batch: dict[str, bool] = {}  # by id, whether the job has a key, for which its retry may be refused
+    # The jobs for the next transaction. Each id maps to whether the job has a key, because such a job's retry may be refused.
+    batch: dict[str, bool] = {}
+    debounced: set[str] = set()  # the ids of the debounced jobs that the loop below has reached
 
-    def flush() -> None:
-        """Retry the batch in one transaction. A follower is retried only while it is cancelled."""
-        has_given = any(id not in causes for id in batch)
-        follower_states = () if causes.keys().isdisjoint(batch) else (State.CANCELLED,)
+    def commit_batch() -> None:
+        """Retry the jobs of `batch` in one transaction, add their results to `results`, and empty `batch`."""
+        has_given_jobs = any(id not in causes for id in batch)
+        has_followers = not causes.keys().isdisjoint(batch)
+        follower_states = (State.CANCELLED,) if has_followers else ()
+        # The states in which the transaction may retry a job. A batch of followers alone is limited to cancelled jobs.
         states: Collection[State]
-        if not has_given:
+        if not has_given_jobs:
             states = follower_states
         elif only:
             states = (*only, *follower_states)
         else:
             states = only  # empty, which allows every state
         run = partial(change, store, Transition.RETRY, list(batch), FINAL, now, states)
-        if has_given:
+        if has_given_jobs:
             run = partial(run, fresh=fresh, from_step=from_step, keep_signals=keep_signals)
         results.update((each.id, each) for each in commit(run, states, causes))
         batch.clear()
 
     def is_revived(cause: str) -> bool:
         """Return whether this parent, or a later call with its debounce key, will run or has run."""
+        # A parent in `batch` has no result yet. It has no key either, or the loop would have committed it first.
         if cause in batch or cause in debounced:
             return True
         return cause in results and results[cause].after not in _DEAD
 
-    debounced: set[str] = set()
     for job in sorted(map(_Retried.of, _rows(store, edges))):
         id, cause = job.id, causes.get(job.id)
         if cause is None and only and job.state not in only:
@@ -137,17 +141,17 @@ def retry_with_followers(
             continue
         if job.is_debounced:
             debounced.add(id)
-        # The options apply to a whole batch, so with them the given jobs and the followers cannot share one.
+        # `fresh` and `from_step` apply to a whole batch. With either option, given jobs and followers need separate batches.
         has_options = fresh or from_step is not None
-        is_other_kind = bool(batch) and (next(iter(batch)) in causes) != (id in causes)
+        would_mix_kinds = bool(batch) and (next(iter(batch)) in causes) != (id in causes)
         # The retry of a parent with a key may be refused. If that parent is in the batch, commit it first to find out.
         cause_may_be_refused = cause is not None and batch.get(cause)
-        if len(batch) == BATCH_SIZE or (has_options and is_other_kind) or cause_may_be_refused:
-            flush()
+        if len(batch) == BATCH_SIZE or (has_options and would_mix_kinds) or cause_may_be_refused:
+            commit_batch()
         if cause is None or is_revived(cause):
             batch[id] = job.has_key
     if batch:
-        flush()
+        commit_batch()
     return [results[id] for id in ids], [each for id, each in results.items() if id in causes]
 
 

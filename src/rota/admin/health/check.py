@@ -116,16 +116,16 @@ def check(
     found = problems(
         counts,
         workers,
-        running,
-        health.warnings,
-        max_wait,
-        current,
-        pauses,
-        max_pause,
-        lock,
-        schedules,
-        declared,
-        health.names,
+        running=running,
+        warnings=health.warnings,
+        max_wait=max_wait,
+        now=current,
+        pauses=pauses,
+        max_pause=max_pause,
+        seal=lock,
+        schedules=schedules,
+        declared=declared,
+        names=health.names,
         locked=locked,
         stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
@@ -162,7 +162,8 @@ def _read_schedules(
         declared -= {
             (task, name) for task, name in unseen if new_schedule(task, registry.entries[task, name].cron, "", current).ended
         }
-    # An overdue schedule is judged by its queue's wait limit. Without the app's code, the task's stored defaults name it.
+    # An overdue schedule is judged by its queue's wait limit. Without the app's code, the queue comes from the task's
+    # stored defaults.
     if max_wait.by_queue:
         for row in schedules:
             if overdue(row, current) and (defaults := store.declared(row.task)) is not None:
@@ -179,7 +180,7 @@ def check_jobs(
     tasks: Mapping[str, TaskTraits] | None = None,
     ages: Mapping[State, Micros] | None = None,
 ) -> list[Problem]:
-    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` are the app's, for their options.
+    """Return the problems of the kinds in `JOB_PROBLEMS`. Every read is bounded. `tasks` has the app's task options.
 
     `ages` is the app's retention. If it is given, the finished jobs that are far past their retention are reported too.
     """
@@ -240,7 +241,8 @@ def problems(
     `queues` has the queue of each overdue schedule, where it is known. `excused` has the queues and tasks whose long wait
     is only a warning.
 
-    Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), its consequences are not reported.
+    Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), only the lock and the store's warnings
+    are reported.
     """
     warned = [store_warning(warning, (names or {}).get(warning)) for warning in warnings]
     if seal is not None:

@@ -39,8 +39,8 @@ def list_limits(
     """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first.
 
     `costs` has a cost by limit name. If it is given, each status is the status for a job with those costs. A key may have a
-    size of its own but no stored partition. Such keys are listed too, as far as they are among the first `idle` sized keys.
-    `idle=None` lists them all.
+    size of its own but no stored partition. Such a key is listed only if it is among the first `idle` keys that have a size.
+    `idle=None` lists all such keys.
     """
     declared: Mapping[str, Declared] = {} if registry is None else registry.declared()
     overrides = store.overrides()
@@ -127,27 +127,27 @@ def change_key_size(
 ) -> tuple[str | None, str | None]:
     """Set or clear the size of a key that an operator has typed, or has taken from a listing.
 
-    Returns a description for the audit log, unless nothing changed, and a warning if the key looks like a misspelling.
+    Returns a description for the audit log, and a warning. The description is `None` if there was no size to clear. The warning
+    is `None` unless the key looks like a misspelling.
     """
     in_use = {sized_key(row.key) for row in store.rooms() if row.name == name and row.key}
     check_name("limit", name)
     is_listed = typed in in_use or (typed.isprintable() and extended(store).find_key_sizes([(name, typed)]))
     key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))  # a long key is listed cut
-    # `had_one` is false only when a size is cleared that was never set, so that nothing changes.
-    had_one = size is not None or extended(store).find_key_sizes([(name, key)])
+    clears_nothing = size is None and not extended(store).find_key_sizes([(name, key)])
     stored = set_size(store, registry, name, size, now, key)
     is_hidden = redactor.hides_keys(name)
     subject = f"a key of limit {name!r}" if is_hidden else f"key {key} of limit {name!r}"
-    if not had_one:
-        done = None
+    if clears_nothing:
+        description = None
     elif stored is None:
         return f"cleared the size of {subject}", None
     else:
-        done = f"set {subject} to {str(stored)!r}"
+        description = f"set {subject} to {str(stored)!r}"
     meant = None if is_hidden else key_sizes.similar_key(key, in_use)
     if not meant:
-        return done, None
-    return done, f"no recent job has the key {key}: did you mean {meant}?"
+        return description, None
+    return description, f"no recent job has the key {key}: did you mean {meant}?"
 
 
 def _is_stored(store: Store, name: str) -> bool:

@@ -24,7 +24,7 @@ _MAX_READ = 100
 
 
 class SignalCheck(Struct, frozen=True):
-    """What is known against a signal."""
+    """The result of comparing a signal with its job's waits."""
 
     expected: SignalType | None = None
     """The type that the job last gave to `receive` for this name."""
@@ -57,8 +57,8 @@ def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str,
     """
     waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
     # Whether the job has a plain wait for this name. The caller found none of this `kind`, so it is of the other kind.
-    other = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
-    if not other and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
+    waits_for_other_kind = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
+    if not waits_for_other_kind and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
         return None
     cancelled = cancelled_waits(link.name for link in steps)
     pending: dict[str, str] = {}  # by name, whether the job waits for a signal or for a message
@@ -70,7 +70,7 @@ def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str,
                 pending[each] = kind
             else:
                 pending[each] = "message" if is_for_message(wait) else "signal"
-    if other and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
+    if waits_for_other_kind and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
         pending[name] = "message" if kind == "signal" else "signal"
     labels = {each: repr(each) if its_kind == kind else f"the {its_kind} {each!r}" for each, its_kind in pending.items()}
     warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"

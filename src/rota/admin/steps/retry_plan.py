@@ -35,7 +35,7 @@ class RetryPlan(Struct, frozen=True):
     """The names of the signals that are forgotten with their steps, unless the retry keeps them."""
 
     def effects(self, keep_signals: bool = False) -> list[tuple[str, str]]:
-        """Return what happens to each step. Only gathers and signals are listed without a limit."""
+        """Return what happens to each step. Beyond the first `MAX_STEPS`, only gathers and signals are listed."""
         effects = [
             (step.name, f"is kept, but retries its {_jobs(step.jobs.failed)} that did not succeed")
             for step in self.repaired
@@ -64,7 +64,10 @@ class RetryPlan(Struct, frozen=True):
 
 
 def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
-    """Raises `ConfigError` if the job has not saved the step, and `MoveRefused` if it is running."""
+    """Return what a retry from this step would do.
+
+    Raises `ConfigError` if the job has not saved the step, and `MoveRefused` if the job is running.
+    """
     flows = extended(previews(store), needs="retry_from")
     if job.state is State.RUNNING:
         raise MoveRefused(f"job {job.id} is running, so it cannot be retried: cancel it first, or wait for it")

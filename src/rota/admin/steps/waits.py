@@ -44,7 +44,7 @@ def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[Sa
 
 
 class Marks(Struct, frozen=True):
-    """What a job has recorded about its steps, however many it has, and its warnings."""
+    """A job's signal types, rejected signals and warnings. They are collected from all its steps, not only the last ones."""
 
     expected: dict[str, SignalType]
     """The types of its signals, by name."""
@@ -65,7 +65,7 @@ def marks_of(store: Store, job: JobRow) -> Marks:
 
 
 def _logged_warnings(store: Store, job: JobRow) -> list[str]:
-    rows = [*job_logs(store, job.id), *extended(store).logs(job.id)] if job.claim else []  # of its calls, and its own
+    rows = [*job_logs(store, job.id), *extended(store).logs(job.id)] if job.claim else []  # its batch calls' logs, and its own
     return list(dict.fromkeys(line.text for line in lines_of(rows) if line.logger == WARNINGS))
 
 

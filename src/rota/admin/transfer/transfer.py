@@ -91,7 +91,9 @@ def move(source: str, target: str, tell: ProgressCallback = no_progress) -> Tran
             if (leftover := destination.store.sealed()) is not None and leftover.id == lock.id:
                 destination.store.unseal(leftover)
             _copy_dead_workers(origin, destination)
-            return TransferResult(origin.location, destination.location, origin.states(), 0, 0, "", [])
+            return TransferResult(
+                origin.location, destination.location, origin.states(), attempts=0, loaded=0, digest="", differences=[]
+            )
         sent, loaded = _copy(origin, destination, lock, tell)
         found = differences(
             origin, destination, lock, sent, lambda jobs: tell(Stage(checking=True, jobs=jobs, total=sent.jobs))
@@ -169,7 +171,8 @@ def _run_id(number: int) -> str:
 def _release_lock(endpoint: Endpoint, lock: TransferLock) -> None:
     """Remove exactly this lock if it is set.
 
-    The caller cannot know whether it is: the error may have come before the lock was set, or in place of the store's reply.
+    The caller cannot know whether the lock is set. The error may have come before the lock was set, or in place of the
+    store's reply.
     """
     with suppress(StoreError):  # the error to report is the one that stopped the transfer
         if endpoint.store.sealed() == lock:  # otherwise unsealing would wait for the same transactions again
@@ -202,7 +205,9 @@ def _prepare(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
     for pause in source.store.pauses():
         present = existing.get(pause.queue)
         if present == pause:
-            continue  # another run may have set it; being locked out between resume and pause would lose it
+            # Another run may have set this pause. Setting it again would lose it if this run were locked out between `resume`
+            # and `pause`.
+            continue
         if present is not None:
             target.store.resume(pause.queue)  # otherwise the pause would keep its old start time
         target.store.pause(pause.queue, pause.until, None, pause.by, now=pause.at)
@@ -233,7 +238,7 @@ def _copy(source: Endpoint, target: Endpoint, lock: TransferLock, report: Progre
     Jobs are copied in id order, one transaction per page, so the missing jobs are those after the target's last id.
     """
     newest = target.store.find(Filter(), 1)
-    existing = newest[0].id if newest else ""
+    last_copied_id = newest[0].id if newest else ""
     total = sum(source.states().values())
     sent, loaded = Checksum(), 0
     for row in source.store.schedules()[1]:
@@ -248,7 +253,7 @@ def _copy(source: Endpoint, target: Endpoint, lock: TransferLock, report: Progre
     for page in source.pages():
         for exported in page:
             sent.add(exported)
-        if rest := [exported for exported in page if exported.job.id > existing]:
+        if rest := [exported for exported in page if exported.job.id > last_copied_id]:
             check_lock_held(source, lock)
             loaded += _load(target, lock, rest)
         report(Stage(checking=False, jobs=sent.jobs, total=total))

@@ -183,12 +183,12 @@ def _encoded(exported: ExportedJob) -> bytes:
     """Encode a job for the checksum, without the details in which a correct copy may differ from its original."""
     if exported.job.waits == 0:  # stores differ in whether they keep a count of zero
         exported = replace(exported, job=replace(exported.job, waits=None))
-    if exported.kept:  # a custom store need not have them
+    if exported.kept:  # a custom store need not have `kept`
         exported = replace(exported, kept=())
-    if exported.job.cancelled_by or exported.job.debounce_key:  # nor these fields
+    if exported.job.cancelled_by or exported.job.debounce_key:  # a custom store need not have these fields
         job = replace(exported.job, cancelled_by=None, debounce_key=None, superseded_by=None, outdated=False)
         exported = replace(exported, job=job)
-    if any(each.cause for each in exported.attempts):  # nor causes
+    if any(each.cause for each in exported.attempts):  # a custom store need not have causes
         exported = replace(exported, attempts=tuple(replace(each, cause=None) for each in exported.attempts))
     if exported.start is not None and not exported.start.at_most_once:  # a store without `record_starts` may drop it
         exported = replace(exported, start=None)

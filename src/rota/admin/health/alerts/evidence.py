@@ -41,7 +41,7 @@ class Evidence(Struct, frozen=True):
     overdue: Container[str]
     """The tasks that have an overdue stored schedule."""
     idle: Container[str]
-    """The tasks that an alert names and that have had no job since to show that their outage has ended."""
+    """The tasks of `failing` alerts whose jobs stopped coming, so that nothing shows whether their outage has ended."""
 
 
 def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
@@ -97,15 +97,15 @@ def unjudged(store: Store, findings: Sequence[Finding], problems: Sequence[Probl
     current = store.vitals().now if now is None else now
     heads = [each.job for each in missing if each.name == ProblemKind.SEQUENCE and each.job]
     evidence = Evidence(
-        current,
-        problems,
-        unfinished_counts(store, current),
-        [worker for worker in store.workers() if worker.lease_until > current and not worker.crashed],
-        store.paused(current).queues,
-        extended(store).sealed() is not None,
-        {job.id for job in previews(store).get(heads) if job.halted} if heads else (),
-        _overdue_tasks(store, current) if any(each.name == ProblemKind.SCHEDULE for each in missing) else (),
-        _idle_tasks(store, {each.task for each in missing if each.name == ProblemKind.FAILING}, current),
+        now=current,
+        problems=problems,
+        counts=unfinished_counts(store, current),
+        live=[worker for worker in store.workers() if worker.lease_until > current and not worker.crashed],
+        paused=store.paused(current).queues,
+        locked=extended(store).sealed() is not None,
+        halted={job.id for job in previews(store).get(heads) if job.halted} if heads else (),
+        overdue=_overdue_tasks(store, current) if any(each.name == ProblemKind.SCHEDULE for each in missing) else (),
+        idle=_idle_tasks(store, {each.task for each in missing if each.name == ProblemKind.FAILING}, current),
     )
     return [each for each in missing if is_unjudged(each, evidence)]
 

@@ -21,7 +21,7 @@ class Policy(Struct, frozen=True):
     """What is worth a message."""
 
     hold: Micros
-    """How long a problem must last to be announced, and be gone to be resolved."""
+    """How long a problem must last before it is announced, and how long it must be gone before it is resolved."""
     max_step: Micros
     """The most time that one round counts for. Nothing is known about the time in which the watcher was down."""
     severity: Severity = Severity.CRITICAL
@@ -42,7 +42,7 @@ class Finding(Struct, frozen=True):
     @property
     def queue(self) -> str:
         """The queue that it concerns, or an empty string."""
-        # `identity` is the name, queue, task and subject. That of an unavailable store has only a name, hence the slice.
+        # `identity` is the name, queue, task and subject. For an unavailable store it has only the name, hence the slice.
         return "".join(self.identity[1:2])
 
     @property
@@ -154,7 +154,7 @@ def still_deliverable(undelivered: Sequence[Changes], now: Micros) -> list[Chang
 
 
 def _findings(found: Mapping[str, Sequence[Problem] | None], least: Severity) -> dict[tuple[str, tuple[str, ...]], Finding]:
-    """Return the findings by store and identity. Of several with one identity, an outage is preferred."""
+    """Return the findings by store and identity. If several problems have the same identity, a critical one is preferred."""
     findings = {}
     for store, problems in found.items():
         if problems is None:

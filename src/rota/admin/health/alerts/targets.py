@@ -94,7 +94,10 @@ class Target:
         self.is_pager = only_opens or self._scheme in _INCIDENT_KEYS
         """Whether the service keeps incidents, so that it needs a message of its own for each problem."""
         self.resolves = not only_opens
-        """Whether the service is told that a problem has ended. If it cannot resolve, that would open a second incident."""
+        """Whether the service is told that a problem has ended.
+
+        In a service that cannot resolve incidents, that message would open a second incident.
+        """
         self._sets_priority = self._scheme in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
         if self._scheme in _INCIDENT_KEYS:
             require(service, _INCIDENT_KEYS[self._scheme], "action", library="Apprise", purpose="merge and resolve incidents")

@@ -52,9 +52,10 @@ def stranded_followers(jobs: Sequence[JobRow]) -> list[Problem]:
 
 
 def stranded_jobs(store: Store, cancelled: list[JobRow] | None = None) -> list[JobRow]:
-    """Return the cancelled jobs whose parent has been retried since, given those that were `cancelled` last.
+    """Return the cancelled jobs whose parent has been retried since.
 
-    If there may be more, the list is a `Partial`.
+    `cancelled` has the latest cancelled jobs, if they were already read. If there may be more stranded jobs, the returned list
+    is a `Partial`.
     """
     cancelled = previews(store).latest(State.CANCELLED, MAX_EXAMINED) if cancelled is None else cancelled
     stranded = set(find_stranded(store, cancelled))

@@ -181,29 +181,36 @@ def is_outage(health: TaskHealth, usual: Usual) -> bool:
 def _has_unusual_share(health: TaskHealth, usual: Usual) -> bool:
     """Return whether too large a share of the task's recent jobs has failed. A task with few jobs is judged over an hour."""
     recent = health.activity(RECENT)
-    jobs = recent.succeeded + recent.failed + len(health.within(RECENT, health.retrying))
-    span = FAILURE_REPORTED_FOR if recent.errors and jobs < _MIN_JOBS else RECENT
-    ongoing = health.activity(_ONGOING).errors or health.within(_ONGOING, [*health.failed, *health.retrying])
-    recovered = recent.succeeded and not ongoing
+    recent_jobs = recent.succeeded + recent.failed + len(health.within(RECENT, health.retrying))
+    span = FAILURE_REPORTED_FOR if recent.errors and recent_jobs < _MIN_JOBS else RECENT
+    still_fails = health.activity(_ONGOING).errors or health.within(_ONGOING, [*health.failed, *health.retrying])
+    recovered = recent.succeeded and not still_fails
     if recovered and span == RECENT:
         return False
     activity = health.activity(span)
-    kept = health.within(span, health.failed)
+    listed = health.within(span, health.failed)
     if health.streak is not None and not activity.succeeded and health.streak.last_success >= health.since(span):
-        return False  # neither the history nor the retained jobs count its successes
-    failed = _without_abandons(kept)
+        # The streak has a success in this span, but `activity` counts none. Without the successes, the share is unknown.
+        return False
+
+    failed = _without_abandons(listed)
     # `unlisted` counts the failures that only the history has. Normally those jobs were retried or deleted, and do not count.
     # They count if the task has no streak, or if its streak is too full to list them.
-    if not recovered and (health.streak is None or len(kept) >= MAX_FAILURES):
-        unlisted = max(0, activity.failed - len(kept))
+    if not recovered and (health.streak is None or len(listed) >= MAX_FAILURES):
+        unlisted = max(0, activity.failed - len(listed))
         if health.streak is None:
             failed += unlisted
         else:
-            failed += unlisted * failed // len(kept)  # assumes the same share of `Abandon` as among the listed ones
-    failing = failed + len(health.within(span, health.retrying))
+            failed += unlisted * failed // len(listed)  # assumes the same share of `Abandon` as among the listed ones
+
+    # Failed jobs are compared with the usual rate of failed jobs. Together with the retrying jobs, they are compared with the
+    # usual rate of failed attempts.
+    failed_or_retrying = failed + len(health.within(span, health.retrying))
     if failed >= _MIN_FAILURES and _is_unusual(failed, activity.succeeded, usual.jobs, share=0.25):
         return True
-    return failing >= _MIN_FAILURES and _is_unusual(failing, activity.succeeded, usual.attempts, share=0.5)
+    return failed_or_retrying >= _MIN_FAILURES and _is_unusual(
+        failed_or_retrying, activity.succeeded, usual.attempts, share=0.5
+    )
 
 
 def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: Micros) -> bool:
@@ -308,65 +315,78 @@ def _is_unusual(failed: int, succeeded: int, usual: float, share: float = 0.0) -
 def find_outages(
     store: Store, failing: FailingJobs, cancelled: Sequence[JobRow], streaks: Mapping[str, Streak], now: Micros
 ) -> list[Problem]:
-    """Return the failing tasks, the one with most jobs first, and then the expiring ones. `cancelled` has the latest first."""
+    """Return the failing tasks, the one with most jobs first, and then the tasks whose jobs expire.
+
+    `cancelled` has the latest cancelled jobs, latest first. A few reads look for symptoms first. Only if there are symptoms is
+    a `TaskHealth` built and judged for each task that has failures.
+    """
     totals = usual_activity(store)
-    recorded = {RECENT: _activity(store, RECENT, now)}
+    history_by_span = {RECENT: _activity(store, RECENT, now)}
     waiting = failing.retrying or ()
     polling = {job.task for job in waiting if job.error_type == RETRY}
     retrying = _by_task(job for job in waiting if job.error_type != RETRY)
     failed, pruned = _failed_by_task(store, failing, streaks)
-    # The task and the time of each expiry, and then of each task's last failure.
-    troubles = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
-    troubles += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
-    expired = {task for task, _ in troubles}
-    troubles += [(task, jobs[0].failed_at) for task, jobs in failed.items()]
+    # `expiries` and `last_failures` are lists of (task, time).
+    expiries = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
+    expiries += [(task, max(streak.expiries)) for task, streak in streaks.items() if streak.expiries]
+    tasks_with_expiries = {task for task, _ in expiries}
+    last_failures = [(task, jobs[0].failed_at) for task, jobs in failed.items()]
+    troubles = expiries + last_failures
     hidden = []
     # If the list of cancelled jobs is full, newer cancellations may have pushed superseded jobs out of it.
     if len(cancelled) >= MAX_EXAMINED:
-        hidden = hidden_cancellations(store, recorded[RECENT], totals, cancelled[-1].finished_at or 0)
+        hidden = hidden_cancellations(store, history_by_span[RECENT], totals, cancelled[-1].finished_at or 0)
     chains = failing_chains(store, [*cancelled, *hidden])
     has_symptoms = (
         retrying
         or chains
         or any(streak.failed_runs for streak in streaks.values())
-        or any(activity.errors or activity.expired for activity in recorded[RECENT].values())
+        or any(activity.errors or activity.expired for activity in history_by_span[RECENT].values())
+        # An expiry or a failure is a symptom if it is in the last hour, or if its task has not succeeded since.
         or any(at > min(totals.get(task, _NONE).last_success, now - FAILURE_REPORTED_FOR) for task, at in troubles)
     )
     if not has_symptoms:  # a healthy store is spared the reads below
         return []
 
     succeeded = previews(store).latest(State.SUCCEEDED, MAX_EXAMINED)
-    recorded |= {span: _activity(store, span, now) for span in SPANS if span != RECENT}
-    periods = [_period(now - span, recorded[span], succeeded, cancelled) for span in SPANS]
-    retained = {job.task: job.finished_at or 0 for job in reversed(succeeded)}  # each task's last success
+    history_by_span |= {span: _activity(store, span, now) for span in SPANS if span != RECENT}
+    periods = [_period(now - span, history_by_span[span], succeeded, cancelled) for span in SPANS]
+    last_retained_success = {job.task: job.finished_at or 0 for job in reversed(succeeded)}
     retained_since = _complete_since(succeeded, now)
 
     def succeeded_at(task: str) -> Micros:
-        return last_success(streaks.get(task), totals.get(task, _NONE), retained.get(task, 0), retained_since, now)
+        return last_success(streaks.get(task), totals.get(task, _NONE), last_retained_success.get(task, 0), retained_since, now)
 
+    # A debounced job that failed and was superseded before its retry counts as a retrying job.
     superseded = {job.id: job for chain in chains for job in _counted_failures(chain, succeeded_at(chain.successor.task))}
     for task, jobs in _by_task(superseded.values()).items():
         retrying.setdefault(task, []).extend(_with_samples(store, jobs))
-    # The history sums the tasks beyond its limit on names under `OTHER`. Such a task is judged by its retained jobs alone.
-    unnamed = [retained_period(now - span, succeeded, cancelled, MAX_EXAMINED) for span in SPANS]
+    # The history keeps a limited number of task names, and sums all further tasks under `OTHER`. Such a task is judged by its
+    # retained jobs alone.
+    retained_periods = [retained_period(now - span, succeeded, cancelled, MAX_EXAMINED) for span in SPANS]
+    tasks_with_errors = (task for task, activity in history_by_span[RECENT].items() if activity.errors)
     tasks = [
         TaskHealth(
-            task,
-            failed.get(task, ()),
-            retrying.get(task, ()),
-            succeeded_at(task),
-            unnamed if OTHER in totals and task not in totals else periods,
+            task=task,
+            failed=failed.get(task, ()),
+            retrying=retrying.get(task, ()),
+            last_success=succeeded_at(task),
+            periods=retained_periods if OTHER in totals and task not in totals else periods,
             streak=streaks.get(task),
             pruned=pruned,
             is_polling=task in polling,
             superseded=superseded,
         )
-        for task in sorted({*failed, *retrying, *(task for task, activity in recorded[RECENT].items() if activity.errors)})
+        for task in sorted({*failed, *retrying, *tasks_with_errors})
     ]
     found = _failing_tasks(store, tasks, totals, now)
     if isinstance(failing.failed, Partial) or (isinstance(waiting, Partial) and waiting):
         found = [replace(each, text=f"{each.text}; it may have more such jobs than were counted") for each in found]
-    since_success = {task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in expired}
+
+    # Expiries are judged over `RECENT`, over the last hour, and over the time since each task's last success.
+    since_success = {
+        task: _expired_since(succeeded_at(task), task, streaks.get(task), cancelled) for task in tasks_with_expiries
+    }
     expiring = expiring_tasks([*periods[1:], Period(0, since_success)], cancelled)
     return sorted(found, key=lambda each: -each.jobs) + expiring
 

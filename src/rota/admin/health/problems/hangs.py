@@ -35,7 +35,7 @@ GRACE: Micros = 60 * SECOND
 STUCK_AFTER: Micros = 300 * SECOND
 """How long a queue with due jobs may stand still, and the shortest run time that counts as too long."""
 _FACTOR = 5
-"""How many times its task's usual run time a job may take."""
+"""A job may run this many times as long as its task usually does."""
 _WITHOUT_HISTORY: Micros = 3_600 * SECOND
 """How long a job may run if no success of its task is recorded."""
 _WITH_UNDATED_PROGRESS: Micros = 86_400 * SECOND
@@ -77,7 +77,11 @@ def is_overlong(job: JobRow, task: TaskTraits | None, usual: Micros | None, now:
 
 
 def is_at_work(job: JobRow, task: TaskTraits | None, usual: Micros | None, now: Micros, logged_at: Micros = 0) -> bool:
-    """Return whether a job is within its timeout or its task's usual time, or recently started, logged or reported progress."""
+    """Return whether a running job still seems to be working.
+
+    A job within its timeout and `GRACE` is working. Any other job must have started, logged or reported progress recently:
+    within `STUCK_AFTER`, or within twice its task's `usual` run time if that is longer.
+    """
     if (timeout := timeout_of(job, task)) is not None and run_time(job, now) < timeout + GRACE:
         return True
     return min(_silence(job, now), now - logged_at) < max(STUCK_AFTER, 2 * (usual or 0))
@@ -106,7 +110,7 @@ def ignores_cancel(job: JobRow, cancelled_at: Micros | None, now: Micros) -> boo
 def overlong_jobs(
     jobs: Sequence[JobRow], tasks: Mapping[str, TaskTraits], usual: Mapping[str, Micros | None], now: Micros
 ) -> list[Problem]:
-    """Report these jobs by queue and task, each group with its first job."""
+    """Return one problem for each queue and task among these jobs. The problem names the first of its jobs."""
     found = []
     for job, number in _groups(jobs):
         if (timeout := timeout_of(job, tasks.get(job.task))) is not None:
@@ -130,7 +134,7 @@ def overlong_jobs(
 
 
 def ignored_cancels(jobs: Sequence[JobRow], cancelled_at: Mapping[str, Micros | None], now: Micros) -> list[Problem]:
-    """Report these jobs by queue and task, each group with its first job."""
+    """Return one problem for each queue and task among these jobs. The problem names the first of its jobs."""
     found = []
     for job, number in _groups(jobs):
         at = cancelled_at.get(job.id)
@@ -213,7 +217,7 @@ def find_hangs(
 
 
 def oldest_job(store: Store, count: Count) -> JobRow | None:
-    """Return the oldest of these jobs if a short scan finds it, or else the newest."""
+    """Return the oldest of the jobs that `count` covers if a short scan finds it, or else the newest."""
     which = Filter((count.state,), queue=count.queue, task=count.task)
     scan = extended(store).scan_from(which, None, oldest_first=True) if implements(store, "scan_from") else ()
     oldest = next((id for id, matches in islice(scan, _MAX_SCANNED) if matches), None)
@@ -232,14 +236,14 @@ def usual_activity(store: Store) -> dict[str, Activity]:
 
 
 class _Search:
-    """One search. Each cached property reads the store at most once, and only if a cheaper read found a candidate."""
+    """One search for hangs. Each cached property reads the store at most once, and only if a cheaper read found a candidate."""
 
     def __init__(self, store: Store, counts: Sequence[Count], tasks: Mapping[str, TaskTraits], now: Micros) -> None:
         self._store = store
         self._counts = counts
         self._tasks = tasks
         self._now = now
-        self._wholes: dict[str, JobRow] = {}
+        self._whole_jobs: dict[str, JobRow] = {}
         self._logged: dict[str, Micros] = {}
 
     def problems(self) -> tuple[list[Problem], list[JobRow]]:
@@ -278,7 +282,7 @@ class _Search:
         task = self._tasks.get(job.task)
         usual = self._usual.get(job.task)
         now = self._now
-        # The first test spares most jobs the read of their log.
+        # Most jobs fail the first test, so their log is not read.
         return is_overlong(job, task, usual, now) and is_overlong(job, task, usual, now, self._logged_at(job))
 
     def _logged_at(self, job: JobRow) -> Micros:
@@ -309,12 +313,13 @@ class _Search:
         # A queue that only waits for its limits is stuck only behind a hung job.
         late = [each for each in late if each.queue not in moving and (each.state is State.QUEUED or hung)]
         moved = self._moved_queues() if late else ()
-        first: dict[str, Count] = {}  # by queue, its longest wait; queued jobs come before held ones
+        # For each queue, the count with the longest wait. A count of queued jobs is preferred to a count of held jobs.
+        longest_waits: dict[str, Count] = {}
         for count in sorted(late, key=lambda count: count.state is State.HELD):
             if count.queue not in moved:
-                first.setdefault(count.queue, count)
+                longest_waits.setdefault(count.queue, count)
         found = []
-        for queue, count in islice(first.items(), _MAX_EXAMINED):
+        for queue, count in islice(longest_waits.items(), _MAX_EXAMINED):
             if (job := oldest_job(store, count)) is None:
                 continue
             due = (each for each in counts if each.queue == queue and each.state in (State.QUEUED, State.HELD))
@@ -350,12 +355,15 @@ class _Search:
         """Return the job with its own timeout, which is at the end of its context and so may be missing from a preview."""
         if not isinstance(job.context, Cut):
             return job
-        if job.id not in self._wholes and len(self._wholes) < _MAX_EXAMINED:
-            self._wholes[job.id] = whole_call(self._store, job)
-        return self._wholes.get(job.id, job)
+        if job.id not in self._whole_jobs and len(self._whole_jobs) < _MAX_EXAMINED:
+            self._whole_jobs[job.id] = whole_call(self._store, job)
+        return self._whole_jobs.get(job.id, job)
 
     def _moved_queues(self) -> set[str]:
-        """Return the queues in which an attempt has ended recently. If the history cannot show that, finished jobs do."""
+        """Return the queues in which an attempt has ended recently.
+
+        If the history shows no such queue, or sums some of them under `OTHER`, the finished jobs are read too.
+        """
         store, now = self._store, self._now
         recent = (
             history.summaries(store, "queue", STUCK_AFTER / SECOND, None, None, now) if supports(store, Feature.HISTORY) else []

@@ -168,7 +168,7 @@ class Problem(Struct, frozen=True, repr_omit_defaults=True):
 
     @property
     def name(self) -> str:
-        """The stable name that `ignore` takes: that of the store's warning, or else that of the problem kind."""
+        """The stable name that `ignore` takes: the name of the store's warning, or else the name of the problem's kind."""
         return (self.warning or self.trouble).value
 
 

@@ -54,7 +54,9 @@ def is_draining(waiting: int, depths: Sequence[int]) -> bool:
 
 
 def ends_soon(waiting: int, started: int, span: Micros, limit: Micros) -> bool:
-    """Return whether the waiting jobs will all have started within the limit and 15 minutes, if `started` do in each `span`.
+    """Return whether all `waiting` jobs will start within `limit`, or within 15 minutes if that is shorter.
+
+    The estimate assumes that `started` jobs start in each `span`.
 
     >>> [ends_soon(waiting, 30, 60 * SECOND, 600 * SECOND) for waiting in (300, 301)]
     [True, False]
@@ -190,7 +192,7 @@ def _outranked(store: Store, late: Sequence[Count]) -> list[Count]:
 
 
 def _minutes(store: Store, queue: str, since: Micros, now: Micros) -> list[history.Point]:
-    """Return a queue's last 15 whole minutes, as far as they are after `since` and a worker was alive."""
+    """Return a point for each of a queue's last 15 whole minutes that began after `since` and had a live worker."""
     points = history.series(store, RECENT / SECOND, None, queue, None, now).points[:-1]
     return [point for point in points if point.depth is not None and point.at > since]
 

@@ -101,12 +101,15 @@ def is_lingering(job: JobRow, now: Micros) -> bool:
     # `job.claim` counts the job's claims. Any claim before the current run shows that the job has run and come back.
     current_claims = 1 if job.state is State.RUNNING else 0
     has_returned = job.claim > current_claims
-    excludes = job.key is not None or job.sequence is not None
-    return excludes and has_returned and job.waits is None and not job.listening and now - job.created_at >= _MAX_DELAY
+    blocks_other_jobs = job.key is not None or job.sequence is not None
+    is_waiting = job.waits is not None or job.listening
+    return blocks_other_jobs and has_returned and not is_waiting and now - job.created_at >= _MAX_DELAY
 
 
 def has_stopped(row: ScheduleRow, job: JobRow, since: Micros, states: Mapping[str, State], last_success: Micros) -> bool:
-    """Return whether runs have become due after `since`, and none has succeeded or can, while this job goes on.
+    """Return whether this job has stopped the schedule.
+
+    It has if runs have become due after `since`, and none of them has succeeded or can succeed while this job goes on.
 
     `states` has the state of each of the schedule's last runs whose job is stored. If `job` holds a key, a missing run was
     skipped. Otherwise a missing run may have succeeded and been pruned.
@@ -186,8 +189,8 @@ def unserved_schedules(
 ) -> list[Problem]:
     """Report the stored schedules whose jobs no live worker can run, and those that are overdue although one could.
 
-    There may be one for each customer, so those of a task and queue are one problem. Their names are the application's data,
-    such as an address, so the summary has none.
+    There may be a schedule for each customer, so the schedules of one task and queue share a problem. Their names are the
+    application's data, such as an address, so the summary leaves them out.
     """
     groups: dict[tuple[str, str], dict[str, Micros]] = {}
     for each in stored:

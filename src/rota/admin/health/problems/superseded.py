@@ -33,7 +33,10 @@ class Chain(Struct, frozen=True):
 
 
 def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
-    """Return the chains among these jobs, unless the last successor has succeeded, or someone has cancelled or deleted it."""
+    """Return the chains among these jobs that have a failed attempt.
+
+    A chain is left out if its last successor has succeeded, or if someone has cancelled or deleted that successor.
+    """
     superseded = {job.id: job for job in cancelled if job.superseded_by is not None}
     if not superseded:
         return []

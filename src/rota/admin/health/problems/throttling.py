@@ -22,7 +22,7 @@ _REMEDY = "check the quota with the provider, or lower the rate with `rota limit
 
 
 def throttled_tasks(store: Store, streaks: Mapping[str, Streak], counts: Sequence[Count], now: Micros) -> list[Problem]:
-    """Return a problem for each task that stays throttled, or has a job that does."""
+    """Return a problem for each task that stays throttled as a whole, or that has a job which stays throttled."""
     unfinished = {count.task for count in counts}
     suspects = [streak for streak in streaks.values() if streak.throttled and streak.task in unfinished]
     latest = nlargest(MAX_ONE_BY_ONE, suspects, key=lambda streak: max(streak.throttled.values()))
