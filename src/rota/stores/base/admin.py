@@ -32,8 +32,9 @@ class JobAdmin(Protocol):
     ) -> None:
         """Pause a queue, which need not exist, until the time `until`, for the duration `span`, or, with neither, indefinitely.
 
-        Only the pause is recorded: jobs are still inserted, promoted and claimed on request. Workers enforce the pause: they
-        poll `paused`, are notified, and stop claiming from the queue. A second pause replaces the first.
+        The store only records the pause, and still inserts, promotes and claims jobs on request. The workers enforce the pause.
+        They learn of it by polling `paused` and by a notification, and stop claiming from the queue. A second pause replaces
+        the first.
         """
         ...
 
@@ -68,8 +69,8 @@ class JobAdmin(Protocol):
     def flow(self, span: Micros, now: Micros | None = None) -> list[Throughput]:
         """Count the jobs that were enqueued, and those that finished, within the last `span`, by queue, worker and state.
 
-        Finished jobs that are not retained are in neither count. Reads only recent jobs, however large the store is. An id
-        begins with its creation time, so enqueued jobs are found by id. To allow for clock skew, that search starts five
+        Finished jobs that are not retained are in neither count. Reads only recent jobs, however large the store is. A job's id
+        begins with the job's creation time, so enqueued jobs are found by id. To allow for clock skew, that search starts five
         seconds before the period.
         """
         ...
@@ -110,7 +111,7 @@ class JobAdmin(Protocol):
         ...
 
     def prunable(self, ages: Mapping[State, Micros], now: Micros | None = None) -> dict[State, int]:
-        """Count the jobs that `prune` would delete without a limit."""
+        """Count the jobs that `prune` would delete if it had no `limit`."""
         ...
 
     def vitals(self) -> StoreHealth:

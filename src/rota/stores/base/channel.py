@@ -22,7 +22,10 @@ class WorkerChannel(Protocol):
     """
 
     ahead: int
-    """The most requests in flight. More than one if the store can process a request while the worker handles a reply."""
+    """The maximum number of requests in flight.
+
+    It is more than one if the store can process a request while the worker handles a reply.
+    """
 
     ample: bool
     """Ignored by workers."""
@@ -57,7 +60,7 @@ class WorkerChannel(Protocol):
 
 
 class ChannelFeatures(Struct, frozen=True):
-    """What a channel can do beyond `WorkerChannel`. A channel of a custom store may declare none of these."""
+    """What a channel can do beyond `WorkerChannel`. A channel of a custom store need not declare any of these."""
 
     hands_over: bool = False
     """Whether it implements `ClaimRequest.handover`."""
@@ -66,7 +69,7 @@ class ChannelFeatures(Struct, frozen=True):
     wakes_one: bool = False
     """Whether a new job wakes only one of the idle workers."""
     reports_commits: bool = False
-    """Whether every commit ends its `wait`, also one that adds no job."""
+    """Whether every commit ends the channel's `wait`, even a commit that adds no job."""
     post_idle: Callable[[Sequence[Completion], ClaimRequest], None] | None = None
     """The worker calls this instead of a `post` without a claim, if it will then wait with the given `ClaimRequest`."""
     delivers: bool = False

@@ -32,9 +32,9 @@ class JobQueue(Protocol):
         same task and unique key. The result of a skipped job has the other job's id, and `existed` set. Memory use is bounded:
         a long iterable is read in chunks within one transaction.
 
-        An insert whose reply was lost may be sent again: a job that is stored with the same id, task, arguments, key and
-        context is left as it is and reported as new, even if it was edited, started or finished since. If the stored job with
-        that id differs in one of these fields, the insert raises `StoreError`.
+        An insert whose reply was lost may be sent again. If a job is already stored with the same id, task, arguments, key and
+        context, the store leaves it unchanged and reports it as new. This holds even if the job was edited, started or finished
+        since. If the stored job with that id differs in one of these fields, the insert raises `StoreError`.
         """
         ...
 
@@ -66,8 +66,8 @@ class JobQueue(Protocol):
         Writes are fenced by worker, job id and claim number. An attempt that was taken over changes nothing and is not in
         `counted`. An outcome that arrives after the lease expired is accepted if the job has not been rescued yet.
 
-        If an outcome runs the job again, a wait of zero queues the job immediately, and a longer wait schedules it. If the
-        job's cancellation was requested, the job is cancelled and kept instead.
+        An outcome may ask for the job to run again after a wait. If that wait is zero, the job is queued immediately, and
+        otherwise it is scheduled. But if the job's cancellation was requested, the job is cancelled and kept instead.
         """
         ...
 

@@ -14,7 +14,9 @@ class KeyStore(Protocol):
     """The methods for lasting keys that eager mode also implements."""
 
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
-        """Return those of these lasting keys that are stored, expired or not. A store with this method follows these rules.
+        """Return those of these lasting keys that are stored, expired or not.
+
+        A store that has this method supports lasting keys, and must follow these rules:
 
         - Adding a job with `key_for` stores its lasting key atomically. A job that is skipped, because an unfinished job has
           its unique key, stores no unexpired key.
@@ -58,13 +60,13 @@ class KeyOperations(KeyStore, Protocol):
         ...
 
     def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
-        """Import lasting keys in place of those with the same names, like `load_schedules`."""
+        """Import lasting keys, replacing the stored keys with the same names. Otherwise like `load_schedules`."""
         ...
 
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
         """Return those of these unique keys that a stored job has, finished or not. The result may include keys of other tasks.
 
-        A store with this method follows these rules for jobs with a `request`.
+        A store that has this method must follow these rules for jobs with a `request`:
 
         - The insert atomically stores the request's key, as a lasting key under the task `NO_TASK`. The key lists the job id
           that each call of the request got.

@@ -19,8 +19,8 @@ class ScheduleStore(Protocol):
     def put_schedules(self, changes: Sequence[tuple[ScheduleRow | None, ScheduleRow]]) -> list[bool]:
         """Compare and swap each `(expected, new)` pair, and return whether each swap happened. Durable on return.
 
-        A swap happens if the schedule still has the expression, zone and next run of `expected`, or, if `expected` is `None`,
-        if the schedule does not exist.
+        A swap happens if the schedule still has the expression, zone and next run of `expected`. If `expected` is `None`, the
+        swap happens if the schedule does not exist.
         """
         ...
 
@@ -53,7 +53,7 @@ class ScheduleOperations(Protocol):
         ...
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
-        """Return up to `limit` stored schedules that are due, after the first `skip`. Other schedules add no cost."""
+        """Return up to `limit` stored schedules that are due, after the first `skip`. Schedules not yet due add no cost."""
         ...
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:

@@ -10,9 +10,9 @@ from rota.model import AttemptRow, Count, Filter, JobRow, Link, State
 from rota.model.queries import FailedJob, ScanStep, TextFilter, UnfinishedCount
 
 PREVIEW_LENGTH = 2_000
-"""The characters of a large value that a listing reads."""
+"""How many characters of a large value a listing reads."""
 DETAIL_LENGTH = 50_000
-"""The characters of a large value that the page of one job reads."""
+"""How many characters of a large value the page of one job reads."""
 
 
 class Reader(Protocol):
@@ -101,16 +101,22 @@ class SearchOperations(Protocol):
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
         """For each task, return up to `each` jobs as `failures` would, or with `retrying` as the method `retrying` would.
 
-        The newer jobs of other tasks do not crowd them out.
+        The limit applies to each task separately, so the newer jobs of one task do not crowd out the jobs of another.
         """
         ...
 
     def preview_reader(self) -> Reader:
-        """Return a reader that may truncate arguments, contexts and results, to more than `PREVIEW_LENGTH` characters."""
+        """Return a reader that may truncate arguments, contexts and results.
+
+        A truncated value keeps more than `PREVIEW_LENGTH` characters.
+        """
         ...
 
     def job_detail(self, id: str) -> JobRow | None:
-        """Return a job, or `None`. Arguments, context and result may be truncated, to more than `DETAIL_LENGTH` characters."""
+        """Return a job, or `None`. Its arguments, context and result may be truncated.
+
+        A truncated value keeps more than `DETAIL_LENGTH` characters.
+        """
         ...
 
     def last_attempts(self, id: str, limit: int) -> tuple[list[AttemptRow], int]:

@@ -31,7 +31,10 @@ class TransferStore(Protocol):
         ...
 
     def unseal(self, seal: TransferLock) -> bool:
-        """Remove exactly this lock, and return whether it was set. A lock since taken over or marked `done` stays."""
+        """Remove exactly this lock, and return whether the store had it.
+
+        If the lock has since been taken over or marked `done`, it stays.
+        """
         ...
 
     def sealed(self) -> TransferLock | None:
@@ -49,8 +52,8 @@ class TransferStore(Protocol):
     def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
         """Import another store's jobs unchanged and atomically, and return how many were new. Durable on return.
 
-        Raises `StoreError` unless the store has the transfer lock with the id `seal`, and if another unfinished job has the
-        unique key of an imported one. A job whose id exists is skipped, so a call whose reply was lost can be repeated.
+        Raises `StoreError` if the store lacks the transfer lock with the id `seal`, or if another unfinished job has the unique
+        key of an imported job. A job whose id exists is skipped, so a call whose reply was lost can be repeated.
 
         A running job's worker need not be registered. Once that worker is registered with an expired lease, `lost` rescues the
         job. Held jobs stay held, and the next claim examines them. Notifies no workers.

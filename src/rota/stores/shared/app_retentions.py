@@ -1,6 +1,7 @@
-"""Stores the retention of each task's app, which outlasts the app's workers.
+"""Stores the retention of each task's app, so that it is still known after the app's workers have stopped.
 
-An app's retention is kept apart from a task's own retention, because a task's own also overrides an explicit purge's periods.
+An app's retention is stored separately from a task's own retention, because only a task's own retention also overrides the
+periods of an explicit purge.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ ByTask = Mapping[str, Retention]
 
 
 def read_app_retentions(store: Store) -> ByTask:
-    """Return the retentions by task. Workers of 0.6.0 store none."""
+    """Return the retentions by task. Workers of Rota 0.6.0 store no retentions."""
     table = _table(store)
     return {} if table is None else _decode(table.read([SeriesRange(APP_RETENTIONS)])[1])
 

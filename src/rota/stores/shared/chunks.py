@@ -16,7 +16,7 @@ MAX_RECHECKS = 3
 CANDIDATE_BATCH = 200
 """Candidates examined together if the first batch did not fill the slots."""
 REQUEUE_FACTOR = 8
-"""A partition requeues this many times more jobs next time, if other partitions blocked the jobs that it requeued."""
+"""If other partitions blocked the jobs that a partition requeued, it requeues this many times more jobs next time."""
 
 
 BASIC_FIELDS = ("id", "task", "queue", "args", "priority", "run_at", "delay", "max_attempts")
@@ -94,7 +94,7 @@ _has_no_options = has_only(*BASIC_FIELDS, "key", "key_waiting", "context")
 
 
 def has_options(job: NewJob) -> bool:
-    """Return whether the job has more than a unique key and a context, which is all that the fastest inserts store."""
+    """Return whether the job needs more than the fastest inserts store: `BASIC_FIELDS`, a unique key and a context."""
     return not _has_no_options(job)
 
 

@@ -49,7 +49,7 @@ def unrecognized(error: StoreError) -> StoreError:
 def provider_limit(server: str, detail: str) -> StoreError | None:
     """Return `StoreUnavailable` if the server's unknown error `detail` mentions a limit, a quota or throttling.
 
-    A limit on the size of one request is no outage: that request would be retried for ever.
+    A limit on the size of one request does not count as an outage, because that request would then be retried for ever.
     """
     if not _PROVIDER_LIMIT.search(detail) or _SIZE_LIMIT.search(detail):
         return None

@@ -36,7 +36,7 @@ def history_of(store: Store) -> HistoryStore | None:
 
 
 def cells_in(rows: Iterable[HistoryRow]) -> dict[str, dict[Micros, Cell]]:
-    """Return the points in rows of time series, by series and time."""
+    """Decode rows of time series, and return their points by series and time."""
     by_series: dict[str, list[HistoryRow]] = {}
     for row in rows:
         by_series.setdefault(row.series, []).append(row)
@@ -61,7 +61,7 @@ def last_rollup_in(rows: Iterable[HistoryRow]) -> Micros:
 def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now: Micros) -> bool:
     """Move the pending batches and a depth sample into the series. Once an hour, also delete what has expired.
 
-    Returns false, having changed nothing, if another process did so at the same time.
+    Returns false, having changed nothing, if another process ran a rollup at the same time.
     """
     _, rows = store.read_history([HistoryRange(series) for series in (VERSION, INDEX, PENDING, RESUMED)], now)
     # `gains` has the amounts to add to the stored points, by resolution (`step`), scope and time.

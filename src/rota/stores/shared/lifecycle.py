@@ -112,7 +112,7 @@ def at_exit(resource: Closable) -> None:
 
 
 def close_unused() -> None:
-    """Close this process's connections to servers that have been idle since the last call."""
+    """Close this process's server connections that have been idle since the last call."""
     # Iterating over a `WeakSet` fails if another thread adds to it. Its inner set of references can be copied atomically.
     references = vars(_registered)["data"].copy()
     for reference in references:

@@ -35,7 +35,7 @@ def prune(
 
 
 def prunable(store: Store, ages: Ages, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
-    """Count the jobs that `prune` would delete without a limit."""
+    """Count the jobs that `prune` would delete if it had no `limit`."""
     shared, by_task = _split(ages, own)
     counts = dict.fromkeys(ages, 0) | store.prunable(shared, now)
     if by_task:

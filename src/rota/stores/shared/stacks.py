@@ -11,7 +11,7 @@ from rota.rules.history.series import STACK_REQUESTS, STACKS
 from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
 
 _ROWS = 256
-"""The most requests, and replies, that are kept. A row replaces an earlier row with the same hash, so none is pruned."""
+"""The maximum number of requests, and of replies. A row replaces the earlier row with the same hash, so none needs pruning."""
 
 
 class StackRequest(Struct, frozen=True):
@@ -21,7 +21,7 @@ class StackRequest(Struct, frozen=True):
 
 
 class Stack(Struct, frozen=True):
-    """Where a job's task function was."""
+    """The call stack of a running job's task function."""
 
     job: str
     claim: int

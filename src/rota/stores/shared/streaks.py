@@ -18,18 +18,18 @@ from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_ta
 _MAX_TRIES = 50
 
 Change = Callable[[Mapping[str, Streak]], Mapping[str, Streak | None]]
-"""Returns the streaks to write, and `None` for those to delete, given the stored ones. It may be called more than once."""
+"""Takes the stored streaks by task, and returns the streaks to write. `None` deletes a streak. It may be called repeatedly."""
 
 
 def read_streaks(store: Store) -> dict[str, Streak]:
-    """Return the streaks by task. Workers of 0.3.0, and those without history, record none."""
+    """Return the streaks by task. Workers of Rota 0.3.0, and workers without history, record no streaks."""
     table = series_table(store)
     rows = [] if table is None else table.read([SeriesRange(STREAKS)])[1]
     return {streak.task: streak for _, streak in decoded(rows, STREAKS, Streak)}
 
 
 def change_streaks(store: Store, change: Change, tasks: Collection[str] | None = None) -> None:
-    """Apply a change to the streaks of these tasks, or of all, atomically. Raises `StoreError`.
+    """Atomically apply a change to the streaks of these tasks, or by default of all tasks. Raises `StoreError`.
 
     The write is a compare and swap on a version row. Even a change that alters no streak replaces the version. A concurrent
     change then has to start again, and so also repeats any other reads of the store that it makes.

@@ -11,7 +11,7 @@ from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decod
 
 
 def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
-    """Return the id of the first tenant that had this name, which is `id` if the store knew none."""
+    """Return the id of the first tenant that had this name. If the name is new, record `id` for it and return `id`."""
     if (table := series_table(store)) is None:
         return id
     position = position_of(name)
@@ -37,7 +37,7 @@ def store_tenants(store: Store, ids: dict[str, str], now: Micros | None) -> None
 
 
 def forget_tenants(store: Store) -> None:
-    """Forget the first tenant of every name. This is for tests: other processes remember them."""
+    """Forget the first tenant of every name. This is only for tests, because other processes still remember the tenants."""
     if (table := series_table(store)) is None:
         return
     # Only a swap can delete rows, so this swaps the one row of `TENANTS_SINCE` for itself.

@@ -11,7 +11,7 @@ from rota.errors import StoreError, StoreSealed
 from rota.model import TransferLock
 
 TABLES = (
-    "rota_keys",  # first, as in an insert, so that the two do not deadlock
+    "rota_keys",  # an insert also locks this table first, so locking the tables cannot deadlock with an insert
     "rota_jobs",
     "rota_history",
     "rota_attempts",
@@ -69,7 +69,7 @@ def check_same(present: TransferLock | None, id: str) -> None:
 def check_acquirable(present: TransferLock | None, wanted: TransferLock) -> None:
     """Raise `StoreError` if the wanted lock may not replace the present one.
 
-    Only the latest run of a transfer can complete it, and a completed or abandoned transfer stays that way.
+    Only the latest run of a transfer can complete the transfer. A completed or abandoned transfer cannot be resumed.
     """
     check_same(present, wanted.id)
     if present is None:

@@ -38,15 +38,16 @@ class Connection(Protocol):
     """The database side of a `rota.stores.base.WorkerChannel`. Owned by one thread."""
 
     ahead: int
+    """See `WorkerChannel.ahead`."""
     wakes_one: bool
-    """Whether a new job may wake only this one of the idle workers."""
+    """Whether a new job may wake only this worker, and none of the other idle workers."""
 
     def send(self, calls: Sequence[Call], durable: bool) -> None:
         """Send the calls as one transaction. Results arrive later, in the order of the transactions."""
         ...
 
     def poll(self) -> list[list[Row]] | None:
-        """Return the results of the oldest transaction, or `None` if they have not arrived. Raises its error."""
+        """Return the results of the oldest transaction, or `None` if they have not arrived. Raises if it failed."""
         ...
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
@@ -88,7 +89,7 @@ class Database(Protocol):
         ...
 
     def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
-        """Run the calls as one transaction in one round trip. If not `durable`, a power failure may undo all of it."""
+        """Run the calls as one transaction in one round trip. If not `durable`, a power failure may undo the commit."""
         ...
 
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
@@ -129,7 +130,7 @@ class Database(Protocol):
     def set_idle(self, worker: str, asleep: bool) -> None: ...
 
     def idle_workers(self) -> frozenset[str]:
-        """Return this process's idle workers, if the database does not store that flag."""
+        """Return this process's idle workers, if the database itself does not record which workers are idle."""
         ...
 
     def connect(self) -> Connection: ...

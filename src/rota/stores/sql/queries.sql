@@ -3,7 +3,7 @@
 -- `:name` is a parameter. `:now` is the store's clock, or the time given instead. `in :names` tests against a list that is
 -- passed as one parameter. An unfinished job is a row of rota_jobs, and is running if it has a worker. A finished job is a row
 -- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permits
--- that workers of earlier releases count. A partition is rechecked for held jobs that can be released at its `look_at`.
+-- that workers of earlier releases count. At the time `look_at`, a partition is rechecked for held jobs that can be released.
 --
 -- Some expressions in these files look redundant, but are not:
 --
@@ -29,8 +29,8 @@ select max(version) from rota_migrations
 select needs from rota_migrations order by version desc limit 1
 
 -- name: record_needs
--- Store the lowest schema version that a process must support, in the row of the latest migration. The value never decreases,
--- because the use of a feature may have raised it.
+-- Store the lowest schema version that a process must support, in the row of the latest migration. A higher stored value is
+-- kept, because the use of a feature may have raised it.
 update rota_migrations
 set needs = (select max(needs) from (select needs from rota_migrations union all select :needs) as required)
 where version = (select max(version) from rota_migrations)
@@ -71,7 +71,7 @@ from rota_jobs
 where id in :ids
 
 -- name: set_cancelled_by
--- Record the parent whose end has cancelled these jobs.
+-- Record which parent caused the cancellation of these jobs.
 update rota_history set cancelled_by = :cause where id in :ids
 
 -- name: requeue
@@ -154,8 +154,8 @@ update rota_jobs set cancelling = true where id in :ids
 waits > 0 and due = :never
 
 -- name: retry_waiting
--- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position. A job that
--- waits for other jobs, and so is due `:never`, only loses its own delay.
+-- Queue these waiting jobs now and reset their attempts. A job that was already due keeps its position in the queue. A job that
+-- waits for other jobs goes on waiting for them, and only loses its own delay.
 update rota_jobs
 set state = case when {waits_for_links} then state else 'queued' end,
     excused = claim, looks = 0, losses = 0, spared = null,
@@ -251,10 +251,10 @@ group by queue, task, state
 having sum(jobs) <> 0
 
 -- name: set_arguments
--- Replace the arguments of a finished job that did not succeed, unless someone else has changed them. A repeated call finds the
--- new arguments, and returns the id too.
+-- Replace the arguments of a finished job that did not succeed, and return its id. Nothing happens if someone else has changed
+-- the arguments. If the call is repeated, the job already has the new arguments, and its id is returned again.
 update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
 
 -- fragment: kept_attempts
--- The number of a job's latest attempts whose records are all kept. Older records of snoozes and releases are deleted.
+-- A job keeps the records of this many of its latest attempts. Among the older records, snoozes and releases are deleted.
 100

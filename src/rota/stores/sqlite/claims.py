@@ -21,9 +21,9 @@ FIRST_QUEUED = {
     "candidates_chosen": ("chosen_rowids", "candidates"),
     "candidates_skipping": ("first_skipping", "candidates"),
 }
-"""For each call, the query that finds the row ids, and the one that selects those jobs and, for a claim, updates them."""
+"""The two queries that implement each call. The first finds the row ids. The second reads those jobs, and may claim them."""
 FIRST_HELD = {"release_held": "release_held_by_task", "first_held_jobs": "first_held_jobs_by_task"}
-"""For each call, its form that uses the index by task."""
+"""For each query, the variant that uses the index of held jobs by task."""
 _SELECT = slice(1)
 """The first statement of a query, which reads the jobs."""
 _UPDATE = slice(1, None)
@@ -76,7 +76,7 @@ def first_held(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[Ro
 
 
 def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a claim's parameters without the queues that are paused now, if it skips them."""
+    """Return a claim's parameters. If `skip_paused` is set, the queues that are paused now are removed."""
     if not params["skip_paused"]:
         return params
     pauses = cursor.run("paused", {"now": params["now"]})
@@ -87,7 +87,10 @@ def without_paused(cursor: Cursor, params: Mapping[str, Any]) -> Mapping[str, An
 
 
 def _ensure_index(cursor: Cursor, status: str, create: str) -> bool:
-    """Index the queued or held jobs by task if they are many, and return whether that index exists."""
+    """Index the queued or held jobs by task if there are many, and return whether that index exists.
+
+    `status` and `create` are the names of the index's queries.
+    """
     [[exists, is_needed]] = cursor.run(status, {})
     if is_needed and not exists:
         cursor.run(create, {})

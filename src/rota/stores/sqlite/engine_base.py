@@ -26,7 +26,7 @@ class Engine(Protocol):
     """The connections that a store and its clones share."""
 
     users: int
-    """How many of those stores are open."""
+    """The number of open stores that use this engine."""
 
     def ready(self, auto_migrate: bool) -> list[str]:
         """Open the connections if necessary, and return the names of the migrations that this call ran.
@@ -96,6 +96,7 @@ def has_tables(connection: sqlite3.Connection) -> bool:
 
 
 def is_current(connection: sqlite3.Connection) -> bool:
+    """Return whether the tables exist and are compatible with this release."""
     return has_tables(connection) and sql_migrate.is_compatible(Cursor(connection).run, "sqlite")
 
 

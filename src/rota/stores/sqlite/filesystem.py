@@ -66,13 +66,13 @@ def warning(path: Path) -> str | None:
 
 
 def file_system(path: Path, table: Path = Path("/proc/mounts")) -> str:
-    """Return the kernel's name for the type of a path's file system, or an empty string without a mount table."""
+    """Return the kernel's name for the type of a path's file system, or an empty string if there is no mount table."""
     try:
         lines = os.fsdecode(table.read_bytes()).splitlines()
     except OSError:
         return ""
     resolved = path.resolve()
-    # The deepest mount point that contains the path decides. Of equal ones, the last hides the others.
+    # The deepest mount point that contains the path decides. If several mounts have that point, the last hides the others.
     depth = -1
     kind = ""
     for line in lines:

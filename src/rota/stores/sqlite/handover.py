@@ -79,7 +79,7 @@ def _overridden_sizes(run: Run) -> dict[str, int]:
 
 
 def _free_permits(locked: LockedPartitions, sizes: Mapping[str, int]) -> dict[Partition, int]:
-    """Return how many more jobs each partition allows. The size of its key overrides the size of its limit."""
+    """Return how many more jobs each partition allows. A size set for its key overrides the size of its limit."""
     free = {}
     for partition, usage in locked.usage.items():
         size = usage.key_size.most if isinstance(usage.key_size, Concurrency) else sizes[partition.limit]

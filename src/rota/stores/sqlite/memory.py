@@ -101,7 +101,7 @@ class MemoryEngine:
 def _schema() -> tuple[str, tuple[str, ...]]:
     """Return a script that creates the current tables, and the names of the migrations that lead to them.
 
-    It runs eight times as fast as the migrations, and a test suite opens a store for each test.
+    The script runs eight times as fast as the migrations. That matters because a test suite opens a store for each test.
     """
     with closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
         ran = migrate(Cursor(connection))

@@ -11,7 +11,7 @@ from rota.stores.sqlite.channel import Watch
 
 _MIN_PAUSE = 0.002
 _PAUSE_FACTOR = 4
-"""After a read that found nothing, pause for this many times its duration: a busy store commits without end."""
+"""After a read that found nothing, pause for this many times the read's duration, because a busy store commits constantly."""
 
 
 class SqliteWatch:

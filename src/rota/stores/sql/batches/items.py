@@ -21,9 +21,9 @@ _StartOrder = tuple[bool, Micros, Micros]
 
 
 def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
-    """Return the one query that inserts an item, or `None` if the job is no item or has other options.
+    """Return the one query that inserts an item, or `None` if the job is not an item or has other options.
 
-    `callers` is true in the caller's transaction, which may commit at any time.
+    `callers` is true if the query runs in the caller's own transaction, which may commit at any time.
     """
     group = group_in(job.context)
     if group is None or has_options(replace(job, context=None)):

@@ -17,7 +17,8 @@ substr(context, 3, 11) = 'rota.batch"'
 {is_batch_item} and substr(context, 17, 32) = :group_id
 
 -- fragment: item_wait
--- How much later than its own time a job is due. Only an item that has never been claimed is delayed, by the wait in its context.
+-- The time that is added to a job's due time. It is the wait in the context for an item that has never been claimed, and zero
+-- for any other job.
 coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 
 -- fragment: in_slack

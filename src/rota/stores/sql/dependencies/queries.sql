@@ -1,7 +1,7 @@
 -- The named queries for dependencies, steps and sequences that every database runs. Migration 0016 describes the tables.
 --
--- A job that waits is scheduled for `:never`. A link that has ended without an outcome had a parent
--- that was deleted.
+-- A link is a row of `rota_links`. Most links tie a job to a parent, which is a job that it waits for. A job that waits is
+-- scheduled for `:never`. If a link has ended without an outcome, its parent was deleted.
 --
 -- A kept outcome is a row of `rota_links` that belongs to no job: its job is the nil UUID, and its name is the parent's id, a
 -- space and the parent's task.
@@ -16,13 +16,13 @@
 --
 -- `name > ''` and `n > 0` is a link to a child that the step enqueued. The job waits for the child, so the child's id is in the
 -- column `parent`. Without a parent, such a row is a signal, a message, an item of a stream or a mark. A mark records a fact
--- about a step, under the step's name with an ending.
+-- about a step, under the step's name plus a suffix.
 --
 -- A link's stage is 'new' until its parent is marked as `awaited`, 'open' until the parent finishes, 'ended' until the link is
 -- subtracted from its job's `waits`, and then 'counted'. A link is 'abandoned' if its job was cancelled, so that the child must
 -- be cancelled too. While a job waits, `not_before` has its own due time.
 --
--- A succeeded job with a reason and no result is one whose result was dropped.
+-- If a succeeded job has a reason and no result, its result was dropped.
 --
 -- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column. In
 -- a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into text.
@@ -122,20 +122,20 @@ select id from rota_jobs where id in :ids
 select job || '', parent || '' from rota_links where job in :ids and n > 0 and stage = 'ended' and outcome is null limit 1
 
 -- name: count_waits
--- Count the links that these jobs, which have no worker, must wait for.
+-- Set `waits` to the number of links that each of these jobs must wait for. The jobs have no worker.
 update rota_jobs
 set waits = (select count(*) from rota_links where job = rota_jobs.id and stage <> 'counted' and parent is not null)
 where id in :ids
 
 -- name: begin_waiting
--- Make those of these jobs wait that have links to wait for.
+-- Schedule each of these jobs for `:never` if it has links to wait for.
 update rota_jobs
 set state = 'scheduled', not_before = due, due = :never
 where id in :ids and waits > 0
 
 -- name: release_linked
--- Queue or schedule those of these jobs that have nothing left to wait for, and return whether each is queued. An item of a batch
--- also returns the beginning of its context.
+-- Queue or schedule each of these jobs that has nothing left to wait for, and return whether it is queued. For an item of a
+-- batch, also return the beginning of its context.
 update rota_jobs
 set state = case when {due_after_links} > :now then 'scheduled' else 'queued' end, due = {due_after_links}, not_before = null,
     leads = null
@@ -143,8 +143,8 @@ where id in :ids and waits = 0 and due = :never and worker is null
 returning id, state = 'queued', case when {is_batch_item} then substr(context, 1, 100) end
 
 -- name: end_new_links
--- Copy the outcomes of these finished jobs, which are about to be deleted, to the links that do not have them yet. Only the
--- link to a halted job is open.
+-- Copy the outcomes of these finished jobs, which are about to be deleted, to the links that do not have the outcomes yet. A
+-- link to a finished job is 'open' only if that job has halted its sequence.
 update rota_links
 set stage = 'ended',
     (outcome, reason, result) = (
@@ -242,9 +242,11 @@ where id in :ids and sequence is not null and not coalesce({is_halted}, false)
 order by created_at, id
 
 -- name: reopen_links
--- Lock the links of these jobs that a retry has to look at again, and return them. Two kinds of link are left alone. One is a
--- counted link that succeeded, if its parent still has the same outcome and the result was not dropped. The other is a link of
--- a gather whose error the task has caught, if the link has an outcome or is counted.
+-- Reset the links of these jobs that a retry has to check again to 'new', which also locks them, and return them. Two kinds of
+-- link are left alone.
+--
+-- 1. A counted link that succeeded, if its parent still has the same outcome and the result was not dropped.
+-- 2. A link of a gather whose error the task has caught, if the link has an outcome or is counted.
 update rota_links as l
 set stage = 'new'
 where job in :ids and n > 0 and parent is not null
@@ -278,7 +280,8 @@ select id from rota_jobs where id in :ids and sequence is not null
 update rota_links set stage = 'counted' where job = :job_id and name = '' and n = :number
 
 -- name: restore_outcomes
--- Give the reopened links of these jobs their parents' kept outcomes. `put_links` replaces them unless the parent is gone.
+-- Copy the parents' kept outcomes to the reopened links of these jobs. `put_links` later overwrites the copy, unless the parent
+-- has been deleted.
 update rota_links as l
 set (outcome, reason, result) = (
     select outcome, case when outcome <> 'succeeded' then reason end, case when l.output then result end
@@ -289,7 +292,8 @@ where job in :ids and stage || '' = 'new'
   and (select true from rota_links where parent = l.parent and job = {no_job})
 
 -- name: repeated_children
--- Those of these finished jobs that did not succeed, or whose results were dropped, unless their task runs at most once.
+-- The children that a retry runs again: those of these finished jobs that did not succeed, or whose results were dropped. A job
+-- whose task runs at most once is left out.
 select id
 from rota_history
 where id in :ids and (state <> 'succeeded' or (result is null and reason is not null))
@@ -352,8 +356,8 @@ select distinct job, name from rota_links where job in :ids and name > '' and st
 select parent from rota_links where job in :ids and name = '' and n > 0 and stage || '' in ('new', 'open')
 
 -- name: wait_again
--- Make these jobs, which have no worker, wait if they do not already. A job that is `listening` for a signal or a child keeps
--- its due time, which is its deadline.
+-- Schedule each of these jobs for `:never` if it has links to wait for and is not waiting yet. The jobs have no worker. A job
+-- that is `listening` for a signal or a child keeps its due time, which is its deadline.
 update rota_jobs
 set state = 'scheduled', not_before = due, due = :never, held_limit = null, held_key = null
 where id in :ids and waits > 0 and due <> :never and listening is null
@@ -392,7 +396,7 @@ select {finished_columns} from rota_history where {is_halted} and sequence = :na
 update rota_jobs set halt = true where id in :ids
 
 -- name: followed
--- Those of these jobs that have a link from a job that was enqueued after them, or that gathered them.
+-- Those of these jobs that have a follower: a job that was enqueued to run after them, or that gathered them.
 select distinct parent from rota_links where parent in :ids and n > 0
 
 -- name: with_links
@@ -447,7 +451,9 @@ limit :limit
 delete from rota_links where job = {no_job} and name in :names
 
 -- name: unsettled_counts
--- The number of jobs that `promote` would release or cancel although they are not due, and since when, by queue and task.
+-- Count, by queue and task, the jobs that are not due but that `promote` would release or cancel. The last column is the
+-- earliest time since which one of these jobs has been waiting for `promote`.
+--
 -- `ended` counts each job's links that have ended but are not yet counted. That includes a new link whose parent has finished.
 -- `broken` counts the strict links among them whose parent did not succeed.
 with ended as (
@@ -464,9 +470,9 @@ with ended as (
            case when j.not_before > e.since and j.not_before <= :now then j.not_before else coalesce(e.since, :now) end as since
     from ended as e cross join rota_jobs as j
     where j.id = e.job and j.worker is null and j.due + 0 = :never and (
-        -- It would be cancelled,
+        -- The job would be cancelled.
         e.broken > 0
-        -- or released: all its links have ended, its own time has come, and it is the first of its sequence, if any.
+        -- The job would be released: all its links have ended, its own time has come, and it is first in its sequence, if any.
         or (
             e.links >= j.waits and coalesce(j.not_before, 0) <= :now
             and (select true from rota_jobs where sequence = j.sequence and ticket < j.ticket limit 1) is null

@@ -15,7 +15,8 @@ from rota.stores.sql.rows import as_json
 def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Steps[str | None]:
     """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key is free now.
 
-    `job` is the last of `calls` calls. `callers` is true in the caller's transaction.
+    `job` stands for `calls` enqueue calls, and is the last of them. `callers` is true if the queries run in the caller's own
+    transaction.
     """
     key = {"task": job.task, "key": job.key}
     found = yield "lock_debounced", key | {"job_id": job.id, "now": now}
@@ -77,7 +78,7 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
 
 
 def supersede_steps(locked: list[str], now: Micros | None) -> Steps[bool]:
-    """Cancel those of these jobs whose work a later debounced job will do. Return whether there were any."""
+    """Cancel each of the `locked` jobs whose work a later debounced job will do. Return whether any job was cancelled."""
     found = yield "debounced_successors", {"ids": locked}
     successors = {id: successor for id, successor in found if successor is not None}
     if not successors:

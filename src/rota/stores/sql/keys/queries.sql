@@ -10,8 +10,8 @@
 -- `(select true from ...) is null` is like `not exists`.
 
 -- name: lock_debounced
--- Lock and return the job that has this unique key. If the new job `:job_id` is already stored, the insert was resent. Nothing
--- is found then, because a resent insert must not replace a later call.
+-- Lock and return the job that has this unique key. If the new job `:job_id` is already stored, the insert was resent. The
+-- query then finds nothing, because a resent insert must not replace a later call.
 --
 -- The columns are: the id; whether the job counts as running; its creation time; its own due time; the limit and the key of the
 -- partition that released it, if any; its context, if it leads a full batch; and the current time. A job that may have steps
@@ -66,8 +66,8 @@ limit 1
 insert into rota_links (job, name, n, parent, is_strict, output, stage) values (:successor, '', 0, :job_id, false, false, 'new')
 
 -- name: debounced_successors
--- Those of these debounced jobs that wait to run again and have saved nothing, which means that they have no link with a name.
--- Each comes with the later job that has its key now, or with null.
+-- Those of these debounced jobs that wait to run again and have saved nothing. A job has saved nothing if it has no link with a
+-- name. The second column is the later job that has the key now, or null.
 select id, (select id from rota_jobs where key = j.debounce_key and task = j.task and debounce_key || '' = key)
 from rota_jobs as j
 where id in :ids and debounce_key || '' is not null and key is null and worker is null

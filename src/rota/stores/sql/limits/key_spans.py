@@ -24,7 +24,7 @@ RESCAN_SHARE = 0.05
 _MAX_SKIPPED = 200
 """Spans are not used for a band that has at most this many skipped jobs. The turns simply step over those jobs."""
 _MAX_KEYS = 1_000
-"""Spans are not used for a band with this many keys, because all jobs of a round share the cost of the skipped jobs."""
+"""Spans are not used for a band with at least this many keys. The many jobs of a round share the cost of the skipped jobs."""
 _START = (-(2**63), MIN_ID)
 """A position before every job."""
 
@@ -41,7 +41,7 @@ def survey(suffix: str, params: Params, send: Send) -> KeySpans:
 
 
 def extend(spans: KeySpans, suffix: str, params: Params, send: Send) -> int:
-    """Widen the spans by the jobs after `spans.end`, and return how many of those jobs are skipped."""
+    """Widen the spans to include the jobs after `spans.end`, and return how many of those jobs belong to skipped tasks."""
     since, since_id = spans.end
     params = {**params, "since": since, "since_id": since_id, "limit": _MAX_KEYS + 1}
     # The end is read first, so that a job that arrives between the two queries is not missed.

@@ -33,7 +33,7 @@ class SqlLimits(SqlFeature):
     def _recheck_behind_skipped(self, request: ClaimRequest, now: Micros | None) -> None:
         """Recheck all partitions when a worker begins to skip a task.
 
-        A partition may have released a job of that task, and be waiting for that job to start.
+        The reason is that a partition may have released a job of that task, and may still be waiting for that job to start.
         """
         skipped = set[str]().union(*request.skip_tasks.values())
         if not skipped.issubset(self._skipped_by.get(request.worker, ())):

@@ -1,13 +1,15 @@
 -- The queries for taking turns between fairness keys; see limits/turns.py.
 --
--- The column `fair` is a job's fairness key. A job's position is its due time and its id. Each query over a band has a twin
--- whose name ends in `_among_held`. The twin has the same text, but uses the fragments with that ending, and so reads the jobs
--- that one partition holds instead of the queued jobs.
+-- The column `fair` is a job's fairness key. A job's position is its due time and its id. A band is the jobs of one queue and
+-- priority that are queued, or that one partition holds. A key's span is the range of positions in which its jobs lie.
+--
+-- Each query over a band has a twin whose name ends in `_among_held`. The twin has the same text, but uses the fragments with
+-- that ending. It therefore reads the jobs that one partition holds instead of the queued jobs.
 --
 -- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column.
 
 -- fragment: has_band_state
--- A band is the jobs of one queue and priority that are queued, or that one partition holds.
+-- Whether a job has the state of the band's jobs.
 state = 'queued' and worker is null
 
 -- fragment: has_band_state_among_held
@@ -70,7 +72,7 @@ with recursive later (name, number) as (
 with keys (name, since, since_id, last_due) as materialized ({span_entries}), rounds (number) as ({rounds})
 
 -- fragment: rounds
--- `many` divided by the number of keys, rounded up.
+-- The number of rounds: `:many` divided by the number of keys, rounded up. In one round, each key supplies one job.
 select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
 
 -- fragment: first_without_key
@@ -134,7 +136,7 @@ from keys
 {last_in_band}
 
 -- name: key_spans
--- The keys of the jobs after a position, as [key, jobs, first due, last due]. The skipped jobs have a row without a key.
+-- The keys of the jobs after a position, as [key, jobs, first due, last due]. One row with a null key counts the skipped jobs.
 {key_spans}
 
 -- name: key_spans_among_held
@@ -142,7 +144,8 @@ from keys
 {key_spans}
 
 -- name: first_in_spans
--- The position of the first job of each given key, locked or not, as [key, due, id]. It is null if there is none.
+-- The position of the first job of each given key, locked or not, as [key, due, id]. For a key without jobs, `due` and `id`
+-- are null.
 {first_in_spans}
 
 -- name: first_in_spans_among_held

@@ -14,18 +14,18 @@
 -- `(select true from ...) is null` is like `not exists`.
 
 -- name: inbox_size
--- The size of the unread messages with this name, each counted with `:number` bytes besides its value.
+-- The total size of the unread messages with this name. Each message counts as the length of its value plus `:number`.
 select coalesce(sum(length(result) + :number), 0) from rota_links where job = :job_id and name = :name
 
 -- name: lock_inbox
--- Make the senders to one inbox take turns, without a lock on the job. They all write this row, and the update that changes
--- nothing takes the row's lock. A transaction whose snapshot lacks a message fails here.
+-- Serialize the senders to one inbox, without a lock on the job. Every sender writes this row. The update changes nothing, but
+-- takes the row's lock. A transaction whose snapshot lacks a message fails here.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded')
 on conflict (job, name, n) do update set stage = excluded.stage
 
 -- name: lock_key
--- Make the transactions that deliver a key's messages take turns. Another insert of this row waits until this transaction ends,
+-- Serialize the transactions that deliver a key's messages. Another insert of this row waits until this transaction ends,
 -- even after `delete_kept` has deleted the row. Postgres's advisory locks are not used, because they would run out in a
 -- transaction that posts to thousands of keys.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
@@ -34,7 +34,8 @@ on conflict do nothing
 
 -- name: insert_message
 -- Append a message to a locked inbox. The link is pending until the job has been woken. The new number is also above the
--- numbers of the inbox's envelopes, whose name is `:mark`. Envelopes outlast their messages if the job has just been deleted.
+-- numbers of the inbox's envelopes, whose name is `:mark`, because envelopes outlast their messages if the job has just been
+-- deleted.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name in (:name, :mark)), 0), false,
@@ -48,7 +49,7 @@ update rota_links set stage = 'counted' where job = :job_id and name in (:name, 
 
 -- name: message_arrivals
 -- The links of these jobs that have an arrival: signals, messages, and the records of the messages' ids. The name of such a
--- record begins with `:name`. Only for a record is the last column not null: it has the record's value as JSON.
+-- record begins with `:name`. The last column has a record's value as JSON, and is null for the other links.
 select job, name, arrival, case when name like :name || '%' then coalesce(result, 'null') end
 from rota_links
 where job in :ids and arrival is not null
@@ -183,8 +184,8 @@ where job = :job_id and {continues}
 update rota_links set name = :wait_name where job = :job_id and name = :name and n = 1 and {continues}
 
 -- name: continue_ids
--- Clear the arrival in the records of ids whose messages the continuing job no longer has, because a later message may get the
--- same arrival. The names of these records begin with `:name`.
+-- Clear the arrival in the record of a message's id if the continuing job no longer has that message, because a later message
+-- may get the same arrival. The names of these records begin with `:name`.
 update rota_links set arrival = null
 where job = :job_id and name like :name || '%' and arrival is not null and {continues}
   and arrival not in (select arrival from rota_links where job = :job_id and name not like :name || '%' and arrival is not null)
@@ -198,7 +199,7 @@ delete from rota_links where job = :job_id and name = :name and n < :until and {
 update rota_links set result = null where job = :job_id and name = :name and n = :until and {continues}
 
 -- name: continue_mark
--- Store the record of where the continuing job's streams stand, as link 1 of `:name`.
+-- Store the positions of the continuing job's streams, as link 1 of `:name`.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 select :job_id, :name, 1, false, false, 'counted', 'succeeded', :result where {continues}
 on conflict (job, name, n) do update set result = excluded.result

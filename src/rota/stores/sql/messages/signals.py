@@ -53,13 +53,13 @@ def signal_steps(job: str, name: str, value: str, now: Micros | None, *, may_loc
 
 
 def try_lock_steps(job: str) -> Steps[bool]:
-    """Lock an unfinished job, unless another transaction has locked it. Return whether this one has the lock."""
+    """Lock an unfinished job, unless another transaction has locked it. Return whether this transaction has the lock."""
     found = yield "lock_linked", {"ids": [job], "shielded": False}
     return any(is_locked for _, _, is_locked in found)
 
 
 def early_bytes_steps(job: str, name: str) -> Steps[int | None]:
-    """`ExtendedStore.early_signal_bytes`."""
+    """The steps of `ExtendedStore.early_signal_bytes`."""
     [(size,)] = yield "early_signal_bytes", {"job_id": job, "name": name, "signal": stored_name("", SIGNAL)}
     return None if size is None else int(size)
 
@@ -70,7 +70,9 @@ def wait_links_steps(job: str, name: str) -> Steps[dict[int, State]]:
 
 
 def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bool]:
-    """Store a signal to a finished job that this transaction has locked, so that a retry waits for the commit.
+    """Store a signal to a finished job, and return whether the signal is new.
+
+    This transaction must have locked the job, so that a retry of the job waits for the commit.
 
     The new signal replaces a signal that the job rejected, or a timeout that the job did not catch.
     """
@@ -96,7 +98,7 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
-    """`ExtendedStore.signal_waits`."""
+    """The steps of `ExtendedStore.signal_waits`."""
     # The query builds the names of cancel marks itself. It needs the texts before and after the name of the wait, which are cut
     # out of a sample mark whose wait is named "*".
     seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")

@@ -10,8 +10,8 @@
 -- `(select true from ...) is null` is like `not exists`.
 
 -- fragment: next_arrival
--- The arrival of a job's next signal or message: the current time, or one more than the job's latest arrival if that is not in
--- the past. Senders whose transactions overlap may get the same arrival.
+-- The arrival of a job's next signal or message. It is the current time, unless the job's latest arrival is at or after the
+-- current time. Then it is that arrival plus one. Senders whose transactions overlap may get the same arrival.
 --
 -- `name >= ' '` skips the records of message ids, whose names begin with a control character. A long conversation has many such
 -- records.
@@ -38,14 +38,15 @@ where job = :job_id and name = :name and n = 1 and (
 )
 
 -- name: keep_signal
--- Store a signal to a locked job that has finished or is being retried, unless it has that signal or its timeout.
+-- Store a signal to a locked job that has finished or is being retried, unless the job has that signal or its timeout. The link
+-- gets no arrival.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result)
 on conflict do nothing
 returning 1
 
 -- name: late_signal
--- Store a new signal to a locked job that has finished, unless it has that signal or its timeout.
+-- Store a new signal, with an arrival, to a locked job that has finished, unless the job has that signal or its timeout.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result, {next_arrival})
 on conflict do nothing
@@ -123,7 +124,7 @@ returning job, name
 substr(l.name, 1, length(l.name) - length(case when l.name like '%' || :signal then :signal else :gather end))
 
 -- name: delete_rejections
--- Delete the marks on the signals that these jobs rejected, and return them.
+-- Delete the marks on the signals that these jobs rejected, and return each mark's job and name.
 delete from rota_links where job in :ids and name like '%' || :name
 returning job, name
 
@@ -133,7 +134,8 @@ returning job, name
 update rota_links set result = null where job = :job_id and name = :name and n between :number and :until
 
 -- name: clear_streams
--- Delete the values of these jobs' items. `delete_steps` leaves the last of each stream, so that no number is used twice.
+-- Delete the values of these jobs' stream items. `delete_steps` leaves the last item of each stream, so that no number is used
+-- twice.
 update rota_links set result = null where job in :ids and {is_item}
 
 -- name: signal_waits

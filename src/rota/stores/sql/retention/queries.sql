@@ -18,8 +18,8 @@ select positions from rota_pruning
 insert into rota_pruning (id, positions) values (1, :progress) on conflict (id) do update set positions = excluded.positions
 
 -- name: prune_window
--- The next window: take the first `:limit` jobs in a final state that finished between `:since` and `:age` ago, and return
--- their last finish time and their number.
+-- Find the next window. Take the first `:limit` jobs in the state `:state` that finished at or after `:since` and more than
+-- `:age` ago. Return their last finish time and their number.
 select max(finished_at), count(*)
 from (
     select finished_at

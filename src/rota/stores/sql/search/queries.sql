@@ -1,7 +1,8 @@
 -- The queries for finding and counting jobs.
 --
--- `:among_live` and `:among_finished` are whether rota_jobs and rota_history have to be read. In the scans, `:among_finished`
--- is true only if succeeded jobs are wanted. `:before` is the id at which the previous page ended, whichever the direction.
+-- `:among_live` and `:among_finished` are true if rota_jobs and rota_history, respectively, have to be read. In the scans,
+-- `:among_finished` is true only if succeeded jobs are wanted. `:before` is the id at which the previous page ended, even in a
+-- scan in ascending order.
 -- `{final_state}` is a finished job's state, in the form that the database's index has.
 --
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
@@ -38,7 +39,8 @@ order by id desc
 limit :limit
 
 -- name: find_key
--- The newest jobs with a unique key, read from the key indexes. A debounced job has only `debounce_key` after its claim.
+-- The newest jobs with a unique key, read from the key indexes. Once a debounced job has been claimed, its key is only in
+-- `debounce_key`.
 select * from (
     select {unfinished_columns} from rota_jobs where key = :key
     union all
@@ -95,7 +97,7 @@ having sum(jobs) > 0
 {count_differences}
 
 -- name: begin_recount
--- Prepare for `recount`, in the same transaction.
+-- Delete the counters of finished jobs. `recount` must follow in the same transaction.
 delete from rota_finished_counts
 
 -- name: recount
@@ -115,7 +117,7 @@ id, task, queue, coalesce(key, debounce_key), sequence, args, context, reason,
 case when reason is not null then (select error_type from rota_attempts where job = j.id order by claim desc limit 1) end
 
 -- fragment: may_match
--- Whether the job `j` has the queue and the task, and passes a `TextFilter` if there is one. `:first`, `:second` and `:third`
+-- Whether the job `j` matches `:queue` and `:task`, and passes a `TextFilter` if there is one. `:first`, `:second` and `:third`
 -- are the filter's patterns. `like` is the quickest test, so `:loose`, a loose form of the first pattern, is tried first.
 --
 -- The `case` makes the expression a condition. Outside a condition, SQLite would evaluate every operand of `and` and `or`.
@@ -185,7 +187,7 @@ from rota_history as j
 where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
 
 -- name: scan_scheduled
--- The due times and ids of the next scheduled jobs, each with whether it has the queue and the task.
+-- The due times and ids of the next scheduled jobs, each with whether the job matches `:queue` and `:task`.
 select due, id, (:queue is null or queue = :queue) and (:task is null or task = :task)
 from rota_jobs
 where state = 'scheduled' and worker is null and due >= :run_at and (due > :run_at or id > :before)

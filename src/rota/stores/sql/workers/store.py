@@ -23,7 +23,7 @@ class SqlWorkers(SqlFeature):
     def join(self, worker: WorkerRow, now: Micros | None = None) -> None:
         migrate.check(self._database.read("needs", {})[0][0], self._database.kind)
         params = {**rows.worker_params(worker, now), "supports": migrate.newest(self._database.kind)}
-        # Recheck held jobs: the new worker may declare different limit sizes than the workers that held them.
+        # Recheck held jobs: the new worker may declare different limit sizes than the workers that put the jobs on hold.
         added, _ = self._database.send([("join", params), ("recheck_all_partitions", {"now": now})], durable=False)
         if not added:
             raise StoreError(
@@ -57,7 +57,7 @@ class SqlWorkers(SqlFeature):
         if not renewed:
             return HeartbeatResult(alive=False, lost=frozenset(report.id for report in running))
         claims = results[-1] if running else []  # the rows of `running_claims`
-        # This has an entry for each job that the worker still owns, so a report without an entry is for a lost job.
+        # `is_cancelling` has an entry for each reported job that the worker still owns. A job without an entry is lost.
         is_cancelling = {(job, claim): cancelling for job, claim, cancelling in claims}
         ours = [report for report in running if (report.id, report.claim) in is_cancelling]
         return HeartbeatResult(
@@ -101,10 +101,10 @@ class SqlWorkers(SqlFeature):
         # If a job appears under two claims, only the later claim can be current. The sort lets that claim win in the dict.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
         call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
-        if once := [start.id for start in starts if start.at_most_once]:
+        if at_most_once_ids := [start.id for start in starts if start.at_most_once]:
             # These starts are recorded durably. The gathers that enqueued the jobs get a mark, so that a retry does not repeat
             # the jobs.
-            unmarked: Call = ("unmarked_gathers", {"ids": once, "name": dependencies.AT_MOST_ONCE})
+            unmarked: Call = ("unmarked_gathers", {"ids": at_most_once_ids, "name": dependencies.AT_MOST_ONCE})
             owned, gathers = self._database.send([call, unmarked])
             if gathers:
                 self._database.transaction(lambda run: save.mark_gathers(run, gathers))

@@ -26,7 +26,7 @@ class Cursor:
         self._connection = connection
 
     def run(self, query: str, params: Params, part: slice = _ALL) -> list[Row]:
-        """Run a query's statements, or a part of them, and return the rows of the first that has columns."""
+        """Run a query's statements, or the slice `part` of them. Return the rows of the first statement with result columns."""
         params = {name: bind(name, value) for name, value in params.items()}
         result: list[Row] | None = None
         for statement in query_statements()[query][part]:
@@ -52,7 +52,7 @@ class Cursor:
 
 
 def bind(name: str, value: object) -> object:
-    """Convert a parameter for `sqlite3`: a list becomes JSON, and a missing `now` the current time."""
+    """Convert a parameter for `sqlite3`: a list becomes JSON, and a `now` of `None` becomes the current time."""
     if isinstance(value, list):
         return as_json(value)
     return machine_now() if name == "now" and value is None else value

@@ -56,7 +56,8 @@ json_extract(value, '$[6]')
 -- name: put_links
 -- Store links, each in the stage that its parent's state calls for. `h` is the parent, if it has finished.
 -- - A link is open if its parent is unfinished and awaited, or is a predecessor that has halted the sequence.
--- - With `count`, a link is counted at once if its parent has finished and does not cancel the job. This excludes predecessors.
+-- - If `:count` is true, a link is counted at once if its parent has finished and does not cancel the job. A link to a
+--   predecessor is never counted at once.
 -- - Any other link has ended. If the parent is gone, an existing link keeps the outcome that it had.
 -- `where true` keeps SQLite from parsing `on conflict` as the condition of a join.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
@@ -97,7 +98,8 @@ update rota_links set stage = :stage where rowid in :rowids
 update rota_jobs set waits = waits - counted.value from json_each(:entries) as counted where rota_jobs.id = counted.key
 
 -- name: lock_sequences
--- Locks nothing. On Postgres this query returns the isolation level, so it returns the level that sees every committed job.
+-- Locks nothing. On Postgres this query returns the transaction's isolation level. A SQLite writer sees every committed job, so
+-- this query returns 'read committed'.
 select 'read committed'
 
 -- name: last_tickets

@@ -1,8 +1,8 @@
 -- The named queries that are specific to SQLite.
 --
--- A query may have several statements. They run in order with the same parameters, and the first that returns rows gives the
--- result. A column named `packed` holds all rows as one JSON array: fetching rows one by one releases and reacquires the GIL
--- for each, which costs milliseconds per row while another thread is computing.
+-- A query may have several statements. They run in order with the same parameters, and the first that has result columns
+-- gives the result. A column named `packed` holds all rows as one JSON array. Fetching the rows one by one would release and
+-- reacquire the GIL for each, which costs milliseconds per row while another thread is computing.
 --
 -- A list or a mapping is passed as JSON and read with `json_each`, whose columns are `key` and `value`. A comment such as
 -- "[claim, progress] by id" gives the shape of the entries. SQLite never reorders a `cross join`, so the table on its left is
@@ -32,7 +32,8 @@ on conflict do nothing;
 select changes(), null
 
 -- name: undo_insert
--- Delete the jobs that this transaction added last. They are the last rows, because it is the only writer.
+-- Delete the last `:many` jobs that this transaction added. They are the table's last rows, because this transaction is the
+-- only writer.
 delete from rota_jobs where rowid in (select rowid from rota_jobs order by rowid desc limit :many)
 
 -- fragment: compared.id
@@ -57,9 +58,9 @@ j.task = {compared.task} and j.args = {compared.args} and j.context is {compared
 and (j.key is {compared.key} or (j.key is null and j.key_waiting and j.claim > 0))
 
 -- name: compare
--- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
--- A key that lasts until the job starts is gone after the first claim. `|| ''` makes the id an expression, so that column
--- converters on the caller's connection do not apply to it.
+-- For each of these jobs whose id is taken, return whether the stored job is the same job. An entry is [id, task, args, key,
+-- context]. A key with `key_waiting` is cleared by the first claim, so a claimed job may lack it. `|| ''` makes the id an
+-- expression, so that column converters on the caller's connection do not apply to it.
 select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_jobs as j where j.id = {compared.id}
 union all
 select j.id || '', {same_job} from json_each(:jobs) as e cross join rota_history as j where j.id = {compared.id}
@@ -82,8 +83,9 @@ where exists (select 1 from rota_jobs where queue = q.value and state = 'queued'
 limit 1
 
 -- name: outlook
--- What an idle worker acts on: the first queue that has queued jobs, whether links are to be settled, when the next scheduled
--- job is due, when the next waiting job expires, the pauses, and the next run of a stored schedule.
+-- One row with everything that an idle worker acts on: the first queue that has queued jobs, whether `promote` has links to
+-- settle, when the next scheduled job is due, when the next waiting job expires, the pauses, and the next run of a stored
+-- schedule.
 select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
        (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
        (select min(due) from rota_jobs where state = 'scheduled'),
@@ -158,7 +160,7 @@ where rowid in :rowids and exists (select 1 from rota_workers where id = :worker
 update rota_jobs set {set_claimed} where rowid in :rowids and exists (select 1 from rota_workers where id = :worker)
 
 -- name: large_args
--- Arguments that are faster to read directly than packed into JSON.
+-- The arguments of these jobs. Large arguments are faster to read directly than packed into JSON.
 select id, args from rota_jobs where id in :ids
 
 -- name: lock_completed
@@ -174,8 +176,9 @@ json_each(:ends) as e cross join rota_jobs as j
 j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 
 -- name: succeed
--- Move succeeded jobs to `rota_history`, if their claim is current. The later statements have to find the jobs that the first
--- one copied. Those are among the last rows of `rota_history`, at most one for each id, and are the only jobs in both tables.
+-- Move succeeded jobs to `rota_history`, if their claim is current. The first statement copies the jobs, and the other two have
+-- to find the copies. They search only the last rows of `rota_history`, as many rows as there are ids. The copied jobs are the
+-- only jobs that are in both tables.
 insert into rota_history ({history_columns})
 select {copied_values},
        'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
@@ -398,8 +401,8 @@ from hop
 where queue is not null
 
 -- fragment: partition_is_idle
--- Whether a partition has no held jobs (`look_at`), no start to remember (`keep_until`), no cooldown (`closed_until`) and no
--- running job.
+-- Whether a partition has no held jobs (`look_at`), no last start that still counts (`keep_until`), no cooldown
+-- (`closed_until`) and no running job.
 look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now

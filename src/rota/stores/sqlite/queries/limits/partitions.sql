@@ -1,7 +1,7 @@
 -- SQLite's queries for limits and their partitions.
 --
 -- `rota_rooms` has a row for each partition:
--- - `started_at` is the last start, which counts until `keep_until`.
+-- - `started_at` is when a job last started in the partition. That start counts until `keep_until`.
 -- - `closed_until` is the end of a cooldown.
 -- - `opens_at` is when the partition gains capacity just because time passes.
 -- - `look_at` is when a claim is to recheck the partition's held jobs. It is null if the partition holds none.
@@ -44,9 +44,9 @@ json_extract(o.value, '$[1]')
 json_extract(o.value, '$[2]')
 
 -- name: partition_usage
--- The state of these partitions: [name, key, threshold]. `taken` counts all stored permits, including those of jobs that have
--- ended. Only if `taken` exceeds the threshold does the query count the running jobs, and return the ids of the permit rows
--- that have no running job. `part` has a row for each partition, and `recorded` has one for each permit row that is examined.
+-- The state of these partitions: [name, key, threshold]. `taken` counts all stored permits, including the permits of jobs that
+-- have ended. If `taken` exceeds the threshold, the query also counts the running jobs, and returns the ids of the permit rows
+-- that have no running job. `part` has a row for each partition, and `recorded` has a row for each permit row that is examined.
 with part as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
            {asked_partition.threshold} as threshold,
@@ -136,8 +136,9 @@ set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesc
     wanted = excluded.wanted
 
 -- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
--- It passes over the tasks in `skip` and, if `worker` is not null, the tasks that this worker does not know.
+-- Requeue the first `:many` held jobs in each queue of these partitions, and return each job's queue and task. A partition is
+-- given as [name, key]. The tasks in `:skip` are left out. If `:worker` is not null, the tasks that this worker does not know
+-- are left out too.
 with recursive hop (name, key, queue) as ({held_queues})
 update rota_jobs
 set state = 'queued'
