@@ -1,8 +1,10 @@
 """Arguments that an operator types: for a new job, or in place of the arguments of a failed job.
 
-A stored payload is a JSON object of arguments by name. Its key `"*"` has the list of unnamed arguments. A value can have three
-forms here: `stored` is the value in the payload, `shown` is that value with a placeholder for each secret, and `typed` is the
-operator's input.
+A stored payload is a JSON object of arguments by name. Two keys are reserved: `"*"` has the list of unnamed arguments, and
+`"$outputs"` lists the arguments that other jobs' outputs supply.
+
+A value can have three forms here: `stored` is the value in the payload, `shown` is that value with a placeholder for each
+secret, and `typed` is the operator's input.
 """
 
 from __future__ import annotations
@@ -95,20 +97,24 @@ def read_call(task: _AnyTask, texts: Mapping[str, str], max_payload: int) -> tup
         if each.kind is each.VAR_KEYWORD and isinstance(value, dict) and given.keys().isdisjoint(value):
             kwargs |= value
         elif each.kind is each.VAR_KEYWORD or (each.kind is each.VAR_POSITIONAL and not isinstance(value, list)):
+            # The value of `**kwargs` failed the test above, or the value of `*args` is no list.
             raise ArgumentsError(f"{each.name}: enter {_hint(each)}, without the names of other parameters")
         elif each.kind is each.KEYWORD_ONLY or (each.kind is each.POSITIONAL_OR_KEYWORD and not by_position):
             kwargs[each.name] = value
-        elif len(args) < index:
+        elif len(args) < index:  # an earlier parameter was left out
             raise ArgumentsError(f"{each.name} is passed by position: enter the arguments before it too")
         else:
             args += value if each.kind is each.VAR_POSITIONAL else [value]
     payload = encode_untyped(tuple(args), kwargs, max_payload)
-    task.signature.by_name(payload)  # Django's tasks are not validated by `decode`
+    task.signature.by_name(payload)  # called only to validate, which `decode` does not do for Django's tasks
     return task.signature.decode(payload)
 
 
 def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> list[Field]:
-    """Return a field for each stored argument, and for each further parameter. Raises `MoveRefused` if none can be edited."""
+    """Return a field for each stored argument, then an empty field for each omitted parameter that can be passed by name.
+
+    Raises `MoveRefused` if the job's arguments cannot be edited.
+    """
     if job.state not in EDITABLE:
         raise MoveRefused(f"job {job.id} is {job.state}: only the arguments of a failed or cancelled job can be edited")
     shown = redactor.arguments(job)
@@ -119,28 +125,29 @@ def fields_of_job(job: JobRow, task: _AnyTask | None, redactor: Redactor) -> lis
     if CELERY_ENVELOPE in shown:  # after a retry of Celery's, the worker reads a copy of the message that is stored elsewhere
         raise MoveRefused(f"job {job.id} carries a Celery message, which cannot be edited: send the task again instead")
     locked = {slot.argument for slot in slots_of(job.args)}
-    names = redactor.positional_names(job.task, shown)
+    order_in_code = redactor.positional_names(job.task, shown)
     parameters = {} if task is None else _shown_parameters(task)
     named = {name: each for name, each in parameters.items() if each.kind not in (each.VAR_POSITIONAL, each.VAR_KEYWORD)}
     # By index, the parameter name of each unnamed argument. An argument without such a name is labelled with its number from 1.
     labels: dict[int, str] = {}
-    for order in (names or (), PARAMETERS.read(job.context) or ()):  # the job's own order wins: a deploy may have changed it
+    # The order that the job has recorded overrides the order in the code, because a deploy may have changed the code.
+    for order in (order_in_code or (), PARAMETERS.read(job.context) or ()):
         labels |= {index: name for index, name in enumerate(order) if name in named}
     # For each argument: its label, its `Field.place` and its shown value.
-    stored: list[tuple[str, str | int, Any]] = [
+    arguments: list[tuple[str, str | int, Any]] = [
         (labels.get(index, str(index + 1)), index, value) for index, value in enumerate(shown.pop("*", []))
     ]
-    stored += [(name, name, value) for name, value in shown.items()]
+    arguments += [(name, name, value) for name, value in shown.items()]
     fields = [
         Field(
-            name,
-            "" if value is REDACTED else _text(task, name, value),
-            _field(named[name], redactor).hint if name in named else "",
+            name=label,
+            text="" if value is REDACTED else _text(task, label, value),
+            hint=_field(named[label], redactor).hint if label in named else "",
             secret=value is REDACTED,
             locked=place in locked,
             place=place,
         )
-        for name, place, value in stored
+        for label, place, value in arguments
     ]
     present = {field.name for field in fields}
     return fields + [
@@ -172,7 +179,7 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         if text:
             typed[place] = read_value(task, name, text)
             old_shown = old_stored = None
-            if field.place is not None:
+            if field.place is not None:  # the payload already has this argument
                 old_shown = shown_arguments[place]
                 old_stored = _loads(bytes(stored_arguments[place]).decode())
             stored_arguments[place] = _with_secrets(name, typed[place], old_shown, old_stored)
@@ -186,9 +193,9 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
         raise ArgumentsError("an argument has a lone surrogate: enter valid text") from None
     check_size(encoded, app.max_payload, f"the payload of {job.task}")
     edited = replace(job, args=encoded.decode())
-    after = redactor.arguments(edited)
+    new_shown = redactor.arguments(edited)
     for place, value in typed.items():
-        if _reveals(value, after["*"][place] if isinstance(place, int) else after.get(place)):
+        if _reveals(value, new_shown["*"][place] if isinstance(place, int) else new_shown.get(place)):
             raise ArgumentsError(f"the change would reveal a secret: enter its value in place of {REDACTED}")
     if task is not None:
         _validate(app, edited, [*_secrets(shown, json.loads(job.args))])
@@ -196,12 +203,13 @@ def edited_payload(app: App, job: JobRow, redactor: Redactor, texts: Mapping[str
 
 
 def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, fresh: bool | None) -> Changed:
-    """Give a job these arguments, and retry it. `names` lists the arguments that differ. Raises `MoveRefused`.
+    """Give a job these arguments, and retry it. Raises `MoveRefused`.
 
+    `names` lists the changed arguments, for the audit log.
     A job with saved steps needs `fresh` or `from_step`, because the steps' values came from the old arguments.
     """
     store, from_step, keep_signals = bulk.store, bulk.change.from_step, bulk.change.keep_signals
-    flows = extended(store, needs="set_arguments")
+    editable_store = extended(store, needs="set_arguments")
     check_from_step(from_step, bool(fresh), keep_signals)
     if from_step is not None:
         check_step(store, [job.id], from_step, EDITABLE, keep_signals)
@@ -210,23 +218,24 @@ def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, 
             "the job has steps that were saved with its old arguments: retry from the first one that they affect, "
             "which runs it and all later steps again, or choose to start over or to keep them"
         )
-    edited = f"edited the arguments {names!r} of job {job.id}"
+    edit_description = f"edited the arguments {names!r} of job {job.id}"
     bulk.change = replace(bulk.change, fresh=bool(fresh))
-    bulk.description = f"{edited} and retried it"
+    bulk.description = f"{edit_description} and retried it"
     with bulk.guard():
-        if not flows.set_arguments(job.id, job.args, args):
+        if not editable_store.set_arguments(job.id, job.args, args):
             raise MoveRefused(f"job {job.id} was changed meanwhile: look at it again")
         try:
             changed = bulk.apply_to_ids([job.id], EDITABLE)[0]
             if changed.before not in EDITABLE:
                 raise MoveRefused(f"job {job.id} was retried or deleted by someone else, just after it got the new arguments")
         except BaseException:
-            if bulk.recorder is not None and not bulk.changed:  # the new arguments stay
-                bulk.recorder.add(edited, 1, [job.id])
+            # The job keeps the new arguments. If no retry was recorded, record the edit alone.
+            if bulk.recorder is not None and not bulk.changed:
+                bulk.recorder.add(edit_description, jobs=1, ids=[job.id])
             raise
         if not bulk.changed:
             # The retry was refused, so restore the old arguments.
-            flows.set_arguments(job.id, args, job.args)
+            editable_store.set_arguments(job.id, args, job.args)
             raise MoveRefused(
                 f"job {job.id} was not changed, because an unfinished job has its unique key: cancel that one first"
             )
@@ -234,13 +243,17 @@ def retry_edited(bulk: BulkChange, job: JobRow, args: str, names: list[str], *, 
 
 
 def read_value(task: _AnyTask | None, name: str, text: str) -> Any:
-    """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`."""
+    """Return the first reading that the parameter accepts: the JSON value, the text, or a word such as `True` or `None`.
+
+    If the parameter accepts none, or the task is unknown, return the first reading. Raises `RefusedJson` as `loads` does,
+    unless the parameter takes the text and takes neither a list nor an object.
+    """
     readings: list[Any] = [text]
     try:
         check_typed(text)
     except RefusedJson:
         if task is not None and _accepts(task, name, text) and not (_accepts(task, name, []) or _accepts(task, name, {})):
-            return text  # the parameter takes no JSON
+            return text  # the parameter takes no list or object, so the text is not meant as JSON
         raise
     with suppress(ValueError):
         readings.insert(0, _loads(text))
@@ -274,6 +287,7 @@ def _accepts(task: _AnyTask, name: str, value: Any) -> bool:
     """Return whether the value fits a field: a parameter, a numbered item of `*args` or an item of `**kwargs`."""
     parameters = read_signature(task.function).parameters
     if name not in parameters:
+        # Test the item as the whole value of `*args` or `**kwargs`. `name` becomes empty if the task lacks that parameter.
         kind = _Parameter.VAR_POSITIONAL if name.isdigit() else _Parameter.VAR_KEYWORD
         value = [value] if name.isdigit() else {name: value}
         name = next((each.name for each in parameters.values() if each.kind is kind), "")
@@ -389,7 +403,7 @@ def _reveals(typed: Any, shown: Any) -> bool:
 
 
 def _secrets(shown: Any, stored: Any) -> Iterator[str]:
-    """Yield the stored texts that are hidden."""
+    """Yield, as text, each stored value that `shown` hides and that is longer than two characters."""
     if isinstance(stored, dict):
         for key, item in stored.items():
             yield from _secrets(shown.get(key) if isinstance(shown, dict) else shown, item)

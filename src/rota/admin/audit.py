@@ -34,7 +34,7 @@ _TAIL = 12
 """How many characters at the end of an id identify a job here. They are random."""
 _MAX_NAMED = 5
 _ACTIONS_THAT_KEEP_PAUSE = ("edit", "run")
-"""The actions that leave a paused schedule paused. Their records do not replace its last record in `AUDIT_SUBJECTS`."""
+"""The actions that leave a paused schedule paused. They are not copied to `AUDIT_SUBJECTS`, so a pause's record stays there."""
 PAST_TENSE = {
     Transition.RETRY: "retried",
     Transition.EDIT: "edited",
@@ -83,7 +83,9 @@ class Recorder:
     error: StoreError | None = None
     """Why some of the jobs are missing from the record."""
     _ids: list[str] = field(default_factory=list)
+    """The ids of the changed jobs that are not written to the record yet."""
     _jobs: int = 0
+    """How many changed jobs are not written to the record yet."""
 
     def add(self, description: str, jobs: int, ids: Sequence[str] = ()) -> None:
         """Add the jobs of one transaction. `description` covers the whole change so far."""
@@ -96,9 +98,18 @@ class Recorder:
     def flush(self) -> None:
         """Write what is missing from the record."""
         if self._jobs:
-            what = (self.user, self.source, self.action, self.description)
             try:
-                self.at = record(self.store, *what, self.now(), ids=self._ids, jobs=self._jobs, continues=self.at)
+                self.at = record(
+                    self.store,
+                    self.user,
+                    self.source,
+                    self.action,
+                    self.description,
+                    self.now(),
+                    ids=self._ids,
+                    jobs=self._jobs,
+                    continues=self.at,
+                )
                 self._ids, self._jobs, self.error = [], 0, None
             except StoreError as error:
                 self.error = error
@@ -157,12 +168,22 @@ def record(
     at, _ = table.read([], now)
     user, description = clean(one_line(user), 200), clean(one_line(description), 1_000)
     new = AuditRecord(
-        at, user, source, str(action), description, len(ids) if jobs is None else jobs, tuple(ids[:_MAX_NAMED]), subject, value
+        at=at,
+        user=user,
+        source=source,
+        action=str(action),
+        description=description,
+        jobs=len(ids) if jobs is None else jobs,
+        ids=tuple(ids[:_MAX_NAMED]),
+        subject=subject,
+        value=value,
     )
+    # If `continues` is out of range, or its record cannot be extended, a new record is written below.
     if continues is not None and 0 <= continues <= at + HOUR and _extend(table, replace(new, at=continues), ids):
         return continues
     expired = [SeriesRange(series, 0, max(0, at - _KEPT)) for series in (AUDIT, *_by_shard(ids[:MAX_LINKED]))]
-    # The swap fails if another record has this time. The next microsecond is tried then.
+    # The swap writes the new rows and deletes the `expired` ones. It fails if another record has this time. The next
+    # microsecond is tried then.
     while not table.swap(None, _row(new), expired, _index_rows(new, _by_shard(ids[:MAX_LINKED]))):
         new = replace(new, at=new.at + 1)
     return new.at
@@ -190,6 +211,7 @@ def _row(record: AuditRecord) -> SeriesRow:
 
 
 def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[SeriesRow]:
+    """Return the record's row for each of these shards and, if it becomes its subject's last record, its copy."""
     rows = [SeriesRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
     if record.subject and record.action not in _ACTIONS_THAT_KEEP_PAUSE:
         rows.append(SeriesRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data))
@@ -216,18 +238,18 @@ def records(store: Store, limit: int, before: Micros | None, now: Micros | None,
             raise ConfigError(f"job={brief(job)}: pass a job's full id")
         return [each for each in records_of_job(store, job, MAX_LINKED)[::-1] if before is None or each.at < before][:limit]
     present, _ = table.read([], now)
-    first = max(0, present - _KEPT)
-    latest = present + HOUR
-    last = latest if before is None else min(before - 1, latest)
+    oldest_kept = max(0, present - _KEPT)
+    future_limit = present + HOUR  # records that are dated up to an hour ahead are listed too
+    end = future_limit if before is None else min(before - 1, future_limit)
     span = 10 * SECOND
     found: list[AuditRecord] = []
-    # A read cannot be limited to a number of rows, so the loop goes back in time, one period after another. `last` is the end
-    # of the next period, and each period is six times as long as the one before.
-    while last >= first and len(found) < limit:
-        start = max(first, min(last, present) - span)
-        _, rows = table.read([SeriesRange(AUDIT, start, last)], now)
+    # A read cannot be limited to a number of rows, so the loop goes back in time, one period after another. A period runs from
+    # `start` to `end`, and each period is six times as long as the one before.
+    while end >= oldest_kept and len(found) < limit:
+        start = max(oldest_kept, min(end, present) - span)
+        _, rows = table.read([SeriesRange(AUDIT, start, end)], now)
         found += sorted((each for _, each in decoded(rows, AUDIT, AuditRecord)), key=lambda each: -each.at)
-        last = start - 1
+        end = start - 1
         span *= 6
     return found[:limit]
 
@@ -243,7 +265,9 @@ def records_of_job(store: Store, id: str, limit: int = 50) -> list[AuditRecord]:
 
 def overrides_by(store: Store, limits: Iterable[LimitStatus]) -> dict[str, AuditRecord]:
     """Return, by name, the records of the overrides in force that an operator has set."""
+    # The limits that have an override, by subject. `limit.set` is the size of the override.
     current = {limit_subject(limit.name): limit for limit in limits if limit.set}
+    # A limit's last record counts only if it set the size that is in force.
     return {current[each.subject].name: each for each in _last(store, current) if each.value == current[each.subject].set}
 
 

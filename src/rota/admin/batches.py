@@ -33,7 +33,10 @@ class Running(Struct, frozen=True):
     """By the id of a call's leader, the number of running items of the call."""
 
     def slots(self, claimed: Mapping[str, int]) -> Counter[str]:
-        """Return the occupied slots by worker, given its number of running jobs. All items of a call share one slot."""
+        """Return the number of occupied slots by worker. `claimed` has the number of running jobs by worker.
+
+        All items of a call share one slot, so each call counts as one instead of as its size.
+        """
         slots = Counter(claimed)
         for job in self.jobs:
             if job.id in self.sizes and job.worker is not None and slots[job.worker]:
@@ -56,6 +59,7 @@ def running_jobs(store: Store, limit: int = _PAGE) -> Running:
         before = page[-1].id
     jobs: list[JobRow] = []
     sizes = {}
+    # Each job is removed from `rows` when it is listed, alone or as an item of a call.
     for job in list(rows.values()):
         if len(jobs) == limit:
             break

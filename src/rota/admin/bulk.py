@@ -63,6 +63,7 @@ class BulkChange:
     store: Store
     change: Change
     kept: Container[State]
+    """The final states in which the app keeps jobs, instead of deleting them immediately."""
     now: Callable[[], Micros | None]
     _: KW_ONLY
     recorder: Recorder | None = None
@@ -75,33 +76,43 @@ class BulkChange:
     tell: ProgressCallback = no_progress
     """Called after each transaction."""
     keep: bool = True
-    """Whether `done` lists every changed job. Otherwise it has only those that `stranded` needs."""
+    """Whether `done` lists every changed job. Otherwise `done` has only the jobs that the method `stranded` examines."""
     seen: int = 0
+    """How many of the selected jobs were examined."""
     changed: int = 0
+    """How many of the selected jobs were changed."""
     followers: int = 0
+    """How many cancelled followers a retry has revived."""
     running: int = 0
     """How many of the cancelled jobs were running, and so were only asked to stop."""
     resume: str = ""
     """The id below which jobs may be left to change. Empty for a change by ids."""
     refusals: set[str] = field(default_factory=set)
     done: list[Changed] = field(default_factory=list)
+    """The results of the selected jobs that were changed."""
     revived: list[Changed] = field(default_factory=list)
+    """The results of the revived followers."""
 
     def apply_to_ids(self, ids: Sequence[str], only: Collection[State] = ()) -> list[Changed]:
-        """Change these jobs, and return a result for each. If `only` is given, jobs in other states are left unchanged."""
+        """Change these jobs. Return a result for each id, then one for each follower that was retried with them.
+
+        If `only` is given, jobs in other states are left unchanged.
+        """
         if not self.change.followers:
             batches = (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
             return [each for batch in batches for each in self._commit(partial(self._apply, batch, only), only)]
-        change, seen = self.change, self.seen
+        change, seen_before = self.change, self.seen
         retry = partial(retry_with_followers, fresh=change.fresh, from_step=change.from_step, keep_signals=change.keep_signals)
         results, followers = retry(self.store, ids, self.now(), only, commit=self._commit)
-        self.seen = seen + len(ids)
+        # `_commit` has not counted the ids that reached no transaction, such as those of deleted jobs.
+        self.seen = seen_before + len(ids)
         return [*results, *followers]
 
     def apply_to_rows(self, rows: Iterable[JobRow], only: Collection[State], began: Micros) -> None:
         """Change these jobs, which come newest first. The delay of an edit counts from `began`.
 
-        One batch is in memory at a time. Once a batch has a job whose order matters, the ids of all remaining jobs are read.
+        One batch is in memory at a time. Once a batch has a job whose order matters, the ids of all remaining jobs are read,
+        and those jobs are changed in the order that `jobs.in_order` gives.
         """
         rest = iter(rows)
         while page := list(islice(rest, BATCH_SIZE)):
@@ -132,20 +143,23 @@ class BulkChange:
         """Return the followers that a retry has left cancelled."""
         if self.change.transition is not Transition.RETRY:
             return Stranded()
+        # After a retry with followers, every retried job is checked for being cancelled again, so `done` is passed twice.
         return stranded_by(self.store, self.done, [*self.done, *self.revived] if self.change.followers else ())
 
     def _apply_page(
         self, page: list[JobRow], rest: Iterable[JobRow], only: Collection[State], began: Micros, ordered: bool = False
     ) -> None:
+        """Change the jobs of `page`. If `ordered` is set or their order matters, sort them with `rest` and change them all."""
         transition, edit = self.change.transition, self.change.edit
-        # Turn a delay into a fixed time. The older jobs are edited last, so a delay from each batch would make them run last.
+        # Turn a delay into one fixed time. If the delay counted from each transaction, the oldest jobs would run last, because
+        # they are edited last.
         if edit is not None and edit.delay is not None:
             self.change = replace(self.change, edit=replace(edit, run_at=began + edit.delay, delay=None))
         batches: Iterable[list[str]] = [[row.id for row in page]]
         # `resume` is the id below which an interrupted change must continue. Normally that is the oldest job of the page.
         resume = page[-1].id
         if ordered or jobs.order_matters(self.store, transition, page):
-            # In the new order the newest jobs may come last, so `resume` is the id just above the page's newest job.
+            # `in_order` may put the newest jobs last, so `resume` is the id just above the page's newest job.
             resume = str(UUID(int=UUID(page[0].id).int + 1))
             batches = jobs.in_order(transition, chain(page, rest))
         if self.change.followers:
@@ -265,8 +279,9 @@ def change_matching(
     `app._settings.kept`. With `followers`, a retry also revives the jobs that were cancelled because of the matching jobs.
     `on_change` receives the changes that were made.
 
-    Sometimes the order matters. Jobs with a sequence or a dependency must be retried oldest first, and a job that gathers must
-    be removed before its children. A step that meets such a job changes all the remaining jobs, in transactions of 500.
+    Sometimes the order matters. Jobs with a sequence or a dependency must be retried oldest first. A job that gathers the
+    results of its children must be cancelled or deleted before them. A step that meets such a job changes all the remaining
+    jobs, in transactions of 500.
 
     >>> from rota import Rota
     >>> from rota.admin import count_jobs

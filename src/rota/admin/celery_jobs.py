@@ -49,19 +49,20 @@ class Ending(Struct, frozen=True):
     running: bool = False
     """Whether the job was running when the notice was left."""
     lost: str | None = None
-    """Why the job failed. Without it, the job was cancelled or deleted."""
+    """Why the job failed, whatever the cause. `None` if the job was cancelled or deleted."""
     error: str | None = None
-    """The exception to report, as Celery writes one in JSON. Without it, the job's worker or process was lost."""
+    """The exception to report, in Celery's JSON format. A failed job has none if its worker or process was lost."""
     claimed: bool = False
-    """Whether the task was stopped while it reported its own end."""
+    """Whether the task was stopped while it reported its own end, for example while it stored its result."""
     expired: bool = False
 
 
 def before_change(
     store: Store, transition: Transition, ids: Sequence[str], now: Micros | None, only: Collection[State]
 ) -> dict[str, Changed]:
-    """Return the retries that must be refused, by id. For any other transition, leave notices of the Celery jobs.
+    """Prepare a change of the Celery jobs among `ids`, and return the result of each job whose change is refused, by id.
 
+    Only a retry can be refused. For any other transition, this function leaves notices of the jobs.
     A notice precedes its change, so that an interruption cannot lose it. The reporter checks what became of the job.
     """
     allowed = [state for state in TRANSITIONS[transition] if not only or state in only]
@@ -71,20 +72,21 @@ def before_change(
     if not jobs:
         return {}
     if is_retry:
-        stored = retry_refusals(store, [job.id for job in jobs])
-        reasons = (_SUCCEEDED if job.state is State.SUCCEEDED else why for job, why in zip(jobs, stored, strict=True))
+        # A retry is refused if the job has succeeded, or if `refuse_retries` has stored a reason for the job.
+        stored_reasons = retry_refusals(store, [job.id for job in jobs])
+        reasons = (_SUCCEEDED if job.state is State.SUCCEEDED else why for job, why in zip(jobs, stored_reasons, strict=True))
         return {job.id: Changed(job.id, job.state, job.state, why) for job, why in zip(jobs, reasons, strict=True) if why}
     groups: defaultdict[tuple[str, str], list[Ending]] = defaultdict(list)
     for job in jobs:
-        if not job.cancelling:
-            groups[job.queue, job.task].append(Ending(job.id, job.args, job.state is State.RUNNING))
+        if not job.cancelling:  # a job whose cancellation was requested earlier gets no new notice
+            groups[job.queue, job.task].append(Ending(job.id, job.args, running=job.state is State.RUNNING))
     for (queue, task), endings in groups.items():
         leave_notice(store, queue, task, endings, now)
     return {}
 
 
 def refuse_retries(store: Store, job: str, why: str) -> bool:
-    """Refuse manual retries of this job from now on. Return false if they were refused already."""
+    """Refuse manual retries of the job with this id from now on. Return false if they were refused already."""
     return extended(store).key_values().add(f"no-retry:{job}", why.encode(), _REFUSAL_KEPT)
 
 
@@ -137,10 +139,10 @@ def delete_notices(store: Store, positions: Iterable[int]) -> None:
 def _celery_jobs(store: Store, ids: Sequence[str], states: Collection[State]) -> list[JobRow]:
     if not (ids and states and implements(store, "key_values")):
         return []
-    brief = previews(store)
+    reader = previews(store)
     # The arguments of a Celery job begin with the id of its message. Only jobs whose preview begins so are read in full.
-    likely = (job for job in brief.get(ids) if job.state in states and job.args.startswith('{"id":"'))
-    whole = (whole_call(brief, job) for job in likely)
+    likely = (job for job in reader.get(ids) if job.state in states and job.args.startswith('{"id":"'))
+    whole = (whole_call(reader, job) for job in likely)
     return [job for job in whole if not isinstance(job.args, Cut) and has_message(job.args)]
 
 

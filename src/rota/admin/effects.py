@@ -19,7 +19,7 @@ from rota.stores.previews import previews
 _MAX_FOLLOWERS = 1_000
 """The most followers that are read."""
 _INTERRUPTIONS = ("WorkerLost", "Interrupted", "ChildDied")
-"""The error types that an interrupted attempt can have. The attempts of other jobs are not read."""
+"""The error types that an interrupted attempt can have. A job's last attempt is read only if it has one of these types."""
 
 
 class Effects(Struct, frozen=True):
@@ -33,14 +33,16 @@ class Effects(Struct, frozen=True):
     followers: int = 0
     """For a retry, the cancelled followers that it can revive. Otherwise the unfinished followers of the jobs."""
     early: int | None = 0
-    """The jobs that have not failed and would run before they are due."""
+    """The scheduled jobs that a retry would run before they are due. Jobs that already wait for a retry are not counted."""
     succeeded: int | None = 0
     interrupted: int = 0
     """The jobs that run at most once and were interrupted, so they may have done their work."""
     keyed: int = 0
+    """The finished jobs with a unique key. A retry skips such a job if an unfinished job has taken the key."""
     older: int = 0
     """The debounced jobs whose arguments would run after those of a later call."""
     in_sequence: int = 0
+    """The finished jobs that a retry returns to their sequence. Jobs that halt their sequence are not counted."""
     halting: int = 0
     """The failed jobs whose removal lets their sequence go on."""
 
@@ -60,12 +62,12 @@ def effects_of(
     halting = sum(job.halt and job.state is State.FAILED for job in jobs)
     if transition is not Transition.RETRY:
         waiting = _waiting_followers(store, jobs)
-        return Effects(partial or waiting >= _MAX_FOLLOWERS, waiting, halting=halting)
+        return Effects(partial or waiting >= _MAX_FOLLOWERS, followers=waiting, halting=halting)
     finished = [job for job in jobs if job.state.final]
     edges, causes = cancelled_followers(store, [job.id for job in finished], _MAX_FOLLOWERS)
-    later = [job for job in jobs if job.state is State.SCHEDULED and job.earliest > now]
-    types = extended(store).error_types([job.id for job in later]) if later else {}
-    early = sum(not is_retrying(store, job, types.get(job.id)) for job in later)
+    not_due = [job for job in jobs if job.state is State.SCHEDULED and job.earliest > now]
+    types = extended(store).error_types([job.id for job in not_due]) if not_due else {}
+    early = sum(not is_retrying(store, job, types.get(job.id)) for job in not_due)
     succeeded = sum(job.state is State.SUCCEEDED for job in jobs)
     return Effects(
         partial or len(edges) >= _MAX_FOLLOWERS,
@@ -88,6 +90,7 @@ def _count_interrupted(store: Store, jobs: Sequence[JobRow]) -> int:
     failed = [job.id for job in jobs if job.state is State.FAILED]
     types = reads.error_types(failed) if failed else {}
     ids = [id for id, kind in types.items() if kind.rpartition(".")[2] in _INTERRUPTIONS]
+    # `last_attempts` returns a list of attempts and a count. The list has at most one attempt here.
     return sum(cause_of(last) == Cause.INTERRUPTED for id in ids for last in reads.last_attempts(id, 1)[0])
 
 

@@ -60,11 +60,11 @@ def explanation(
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
     workers = store.workers()
     # The workers whose version of the task is recent enough for this job.
-    able = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
-    stalls = [] if transfer_lock is not None or locked or job.blocked else _stalls(store, job, able, current)
+    up_to_date = [worker for worker in workers if not is_newer(job, worker.version_of(job.task))]
+    stalls = [] if transfer_lock is not None or locked or job.blocked else _stalls(store, job, up_to_date, current)
     # A queued job waits for a slot only if nothing else keeps it from running.
     needs_slot = job.state is State.QUEUED and not (transfer_lock or pause or locked or stalls or partition)
-    load = _occupancy(store, job, able, pauses, current) if needs_slot and sees_all else None
+    load = _occupancy(store, job, up_to_date, pauses, current) if needs_slot and sees_all else None
     wait = wait_of(store, job, current)
     items = _waiting_items(store, job, current)
     alone = job.state is State.RUNNING and is_alone(store, job)
@@ -92,6 +92,7 @@ def explanation(
 def _waiting_items(store: Store, job: JobRow, now: Micros) -> int | None:
     """Return how many items wait for the job's batch, if that is all that the job waits for."""
     group = group_in(job.context)
+    # Such a job is a scheduled item that has never been claimed, and that becomes due within the batch's wait.
     if group is None or job.state is not State.SCHEDULED or job.claim or not now < job.due <= now + group.wait:
         return None
     return extended(store).count_items(group, now)
@@ -143,12 +144,12 @@ def _holders(store: Store, registry: LimitRegistry | None, job: JobRow, partitio
     """
     here = (partition.name, partition.key)
     tasks = [] if registry is None else registry.tasks_of(partition.name)
-    is_own = not tasks and not partition.key and partition.name.endswith(f" of {job.task}")
-    if is_own:
+    is_named_after_task = not tasks and not partition.key and partition.name.endswith(f" of {job.task}")
+    if is_named_after_task:
         tasks = [job.task]
 
     def inside(other: JobRow) -> bool:
-        return is_own or (registry is not None and here in _partitions_of(registry, whole_call(store, other)))
+        return is_named_after_task or (registry is not None and here in _partitions_of(registry, whole_call(store, other)))
 
     running = [row for task in tasks for row in store.find(Filter((State.RUNNING,), task=task), _MAX_SCANNED) if inside(row)]
     return [row.id for row in sorted(running, key=lambda row: (row.claimed_at or 0, row.id))]
@@ -165,5 +166,6 @@ def _position(store: Store, job: JobRow) -> int | None:
     queued = store.find(Filter((State.QUEUED,), queue=job.queue), _MAX_SCANNED)
     if len(queued) == _MAX_SCANNED:
         return None
-    rivals = (other for other in queued if other.fair == job.fair or other.priority != job.priority)  # other keys take turns
+    # Within one priority, fairness keys take turns. So the jobs with this priority and another fairness key are not counted.
+    rivals = (other for other in queued if other.fair == job.fair or other.priority != job.priority)
     return sum((-other.priority, other.due, other.id) < (-job.priority, job.due, job.id) for other in rivals)

@@ -27,7 +27,7 @@ MAX_GROUPS = 200
 _MAX_MESSAGES = 4
 """How many messages of one task and exception type keep a group of their own when the rest are folded into one group."""
 _MIN_SHARE = 100
-"""The fewest failures that are read of a task."""
+"""The smallest share. A task's share is how many of its failures are read if newer failures have crowded it out."""
 _BATCH = 500
 _MAX_FAILURES_WITHOUT_SCAN = 500
 """The most failed jobs that are read from a store without `Feature.SCAN`, where each job costs a read of its attempts."""
@@ -106,29 +106,31 @@ class FailingJobs(Struct, frozen=True):
     ) -> Failures:
         """Group the jobs that have the queue, task and error of `scope`.
 
-        If newer failures have pushed a task out of the lists, its jobs are read from the store. Each task keeps its largest
-        group. If there are too many groups, the groups of `declared` tasks come before the others.
+        If newer failures have pushed a task out of the lists, its jobs are read from the store.
+
+        If there are too many groups, some are left out. The largest group of each `declared` task is always listed, or that of
+        every task if `declared` is empty. Among the other groups, those of `declared` tasks are preferred.
         """
         if counts is None:
             counts = all_counts(store) if isinstance(self.failed, Partial) or isinstance(self.retrying, Partial) else ()
         counts = [each for each in counts if _is_in(scope, each)]
-        # `lacking` has the tasks that may have more failures than were read.
-        failed, lacking = _of_each_task(store, self.failed, counts, scope, retrying=False)
-        waiting, lacking_waiting = _of_each_task(store, self.retrying, counts, scope, retrying=True)
+        # Each `lacking_` set has the tasks that may have more such jobs than were read.
+        failed, lacking_failed = _of_each_task(store, self.failed, counts, scope, retrying=False)
+        retrying, lacking_retrying = _of_each_task(store, self.retrying, counts, scope, retrying=True)
         start = since or 0
         # If a task's failures were read back to before `since`, all of its failures since then were read.
-        lacking -= {job.task for job in failed if job.failed_at < start}
-        lacking |= lacking_waiting
+        lacking_failed -= {job.task for job in failed if job.failed_at < start}
+        lacking = lacking_failed | lacking_retrying
         # By id, each job and whether it waits for a retry.
-        jobs = {job.id: (job, True) for job in waiting} | {job.id: (job, False) for job in failed}
-        read = [(job, awaits_retry) for job, awaits_retry in jobs.values() if job.failed_at >= start]
-        chosen = ((job, awaits_retry) for job, awaits_retry in read if _has_error(scope, job))
+        jobs = {job.id: (job, True) for job in retrying} | {job.id: (job, False) for job in failed}
+        in_period = [(job, awaits_retry) for job, awaits_retry in jobs.values() if job.failed_at >= start]
+        matching = ((job, awaits_retry) for job, awaits_retry in in_period if _has_error(scope, job))
         with_retrying = self.retrying is not None
         search = Search(() if with_retrying else (State.FAILED,), scope.queue, failing=with_retrying)
-        groups = _grouped(chosen, search, folds(scope), lacking)
+        groups = _grouped(matching, search, folds(scope), lacking)
         kept = _ids_to_list(groups, declared)
         complete = not lacking and len(kept) == len(groups)
-        return Failures([each for each in groups if each.id in kept], len(read), complete)
+        return Failures([each for each in groups if each.id in kept], scanned=len(in_period), complete=complete)
 
 
 def _has_error(scope: Search, job: FailedJob) -> bool:
@@ -139,8 +141,10 @@ def _has_error(scope: Search, job: FailedJob) -> bool:
 
 def _ids_to_list(groups: list[FailureGroup], declared: Container[str]) -> set[str]:
     """Return the ids of the groups that fit in a list. `groups` has the largest first."""
-    # By task, the id of its largest group. The list is reversed because the last entry for a task wins.
+    # The id of the largest group of each declared task, or of every task if none is declared. The list is reversed because the
+    # last entry for a task wins.
     largest = {each.task: each.id for each in reversed(groups) if each.task in declared or not declared}
+    # False sorts first: the groups in `largest` lead, then the other groups of declared tasks, then the rest.
     ranked = sorted(groups, key=lambda each: (largest.get(each.task) != each.id, each.task not in declared))
     return {each.id for each in ranked[: max(MAX_GROUPS, len(largest))]}
 
@@ -157,23 +161,28 @@ def _is_in(scope: Search, each: Count | FailedJob) -> bool:
 def _of_each_task(
     store: Store, newest: list[FailedJob] | None, counts: Sequence[Count], scope: Search, *, retrying: bool
 ) -> tuple[list[FailedJob], set[str]]:
-    """Return the newest jobs in the scope, with a share for each task, and the tasks that may have more."""
+    """Return the newest jobs in the scope, and the tasks that may have more jobs than those.
+
+    If `newest` is incomplete, the tasks that it lacks jobs of divide the read limit into equal shares. Up to a share of such a
+    task's jobs may then be read from the store.
+    """
     jobs = [job for job in newest or () if _is_in(scope, job)]
     if not isinstance(newest, Partial):
         return jobs, set()
     seen = Counter(job.task for job in jobs)
-    most = Counter[str]()  # by task, how many such jobs there can be
+    upper_bound = Counter[str]()  # by task, how many failed or retrying jobs there can be
     states = WAITING if retrying else (State.FAILED,)
     for count in counts:
         if count.state in states:
-            most[count.task] += count.jobs
-    lacking = {task for task in most if seen[task] < most[task]}
+            upper_bound[count.task] += count.jobs
+    lacking = {task for task in upper_bound if seen[task] < upper_bound[task]}
     share = max(_limit(store) // max(1, len(lacking)), min(_MIN_SHARE, _limit(store)))
     # Read a task again if it has at most half of its share so far, or if all of its jobs fit in the share.
-    if wanted := {task for task in lacking if 2 * seen[task] <= share or most[task] <= share}:
+    if wanted := {task for task in lacking if 2 * seen[task] <= share or upper_bound[task] <= share}:
         found = extended(store).failures_of(sorted(wanted), scope.queue, share + 1, retrying=retrying)
         jobs = list({job.id: job for job in (*jobs, *found)}.values())
         if not isinstance(found, Partial):
+            # One job more than the share was requested. A task that did not return that many has been read completely.
             over_share = {task for task, number in Counter(job.task for job in found).items() if number > share}
             lacking -= wanted - over_share
     return jobs, lacking
@@ -216,7 +225,7 @@ def _grouped(
             varied.add(key)
         if job.failed_at > sample.failed_at:
             samples[key] = job
-    kinds: dict[tuple[str, str], list[FailureGroup]] = {}
+    by_task_and_type: dict[tuple[str, str], list[FailureGroup]] = {}
     for key, job in samples.items():
         task, error_type, masked_message = key
         group = FailureGroup(
@@ -231,9 +240,9 @@ def _grouped(
             id=group_id(*key),
             message=masked_message if key in varied else job.error,
         )
-        kinds.setdefault((task, error_type), []).append(group)
+        by_task_and_type.setdefault((task, error_type), []).append(group)
     listed: list[FailureGroup] = []
-    for groups in kinds.values():
+    for groups in by_task_and_type.values():
         listed += _folded(groups) if fold else groups
     return [
         replace(
@@ -260,9 +269,9 @@ def _folded(groups: list[FailureGroup]) -> list[FailureGroup]:
     groups = _by_size(groups)
     total = sum(each.jobs for each in groups)
     largest_by_first_word = {masked(each.message).partition(" ")[0]: each for each in reversed(groups)}
-    firsts = {each.id for each in largest_by_first_word.values()}
+    largest_ids = {each.id for each in largest_by_first_word.values()}
     # The sort is stable and false sorts first, so the preferred groups lead, still in order of size.
-    groups.sort(key=lambda each: each.id not in firsts and 10 * each.jobs < total)
+    groups.sort(key=lambda each: each.id not in largest_ids and 10 * each.jobs < total)
     kept, rest = groups[:_MAX_MESSAGES], groups[_MAX_MESSAGES:]
     latest = max(rest, key=lambda each: each.last_at)
     folded = replace(

@@ -29,6 +29,7 @@ _MAX_LISTED = 3
 _MAX_CASCADE = 1_000
 """The most jobs that are read to find the beginning of a cascade."""
 _DEAD = (None, State.FAILED, State.CANCELLED)
+"""The states of a parent for which its followers stay cancelled. `None` stands for a parent that no longer exists."""
 
 Commit = Callable[[Callable[[], list[Changed]], Collection[State], Container[str]], list[Changed]]
 """Runs a transaction. Its arguments are the transaction, the states that it may change, and the ids of the followers."""
@@ -40,9 +41,9 @@ class Stranded(Struct, frozen=True):
     jobs: int = 0
     """How many there are, through all levels."""
     first: Sequence[str] = ()
-    """The ids of the followers that were cancelled directly because of a retried job, if they are known."""
+    """The ids of the first level, if they are known: the followers that were cancelled directly because of a retried job."""
     blocked_by: Sequence[str] = ()
-    """The ids of the parents that cancelled revived followers again."""
+    """The ids of the unsuccessful parents because of which retried jobs were cancelled again."""
 
     @property
     def advice(self) -> str:
@@ -102,6 +103,7 @@ def retry_with_followers(
         extended(store, needs="retry_fresh")
     _settle(store, now)
     # `causes` has an entry for each follower that was found. A job without an entry is one of the given `ids`.
+    # Of `edges`, only the keys are used: they are the ids of all these jobs, given or found.
     edges, causes = cancelled_followers(store, ids)
     results = {id: Changed(id, None, None) for id in ids}
     # The jobs for the next transaction. Each id maps to whether the job has a key, because such a job's retry may be refused.
@@ -121,7 +123,7 @@ def retry_with_followers(
             states = (*only, *follower_states)
         else:
             states = only  # empty, which allows every state
-        run = partial(change, store, Transition.RETRY, list(batch), FINAL, now, states)
+        run = partial(change, store, Transition.RETRY, list(batch), kept=FINAL, now=now, only=states)
         if has_given_jobs:
             run = partial(run, fresh=fresh, from_step=from_step, keep_signals=keep_signals)
         results.update((each.id, each) for each in commit(run, states, causes))
@@ -165,7 +167,8 @@ def cancelled_followers(
     """
     edges: dict[str, list[str]] = {id: [] for id in ids}
     causes: dict[str, str] = {}
-    # For each follower that has been read, the parent that cancelled it, or `None` if no parent did.
+    # For each follower that has been read, the parent that cancelled it, or `None` if no parent did. Unlike `causes`, it also
+    # has the followers that were not cancelled because of these jobs.
     blamed: dict[str, str | None] = {}
     level = [id for id in edges if is_id(id)]
     while level:
@@ -175,8 +178,10 @@ def cancelled_followers(
             for page in _follower_pages(extended(store), parent):
                 if unread := [id for id in page if id not in blamed]:
                     blamed |= dict.fromkeys(unread) | {row.id: cancelled_by(row) for row in previews(store).get(unread)}
+                # An edge leads to each follower that any parent has cancelled, and to each follower that is a given job.
                 edges[parent] += [id for id in page if blamed[id] is not None or id in edges]
                 for id in page:
+                    # The search goes on only through the followers that this parent cancelled, and visits each once.
                     if blamed[id] == parent and id not in edges:
                         edges[id] = []
                         causes[id] = parent
@@ -187,14 +192,21 @@ def cancelled_followers(
 
 
 def stranded_by(store: Store, retried: Iterable[Changed], revived: Iterable[Changed] = ()) -> Stranded:
-    """Return the followers that are cancelled after a retry. `revived` has the followers that were retried too."""
+    """Return the followers that are cancelled after a retry. `revived` has the followers that were retried too.
+
+    The result describes the first of these cases that applies:
+
+    1. Revived followers were cancelled again. They are counted together with the `retried` jobs that were cancelled again.
+    2. Followers of the `retried` jobs are still cancelled.
+    3. Some of the `retried` jobs were cancelled again.
+    """
     retried = list(retried)
-    again = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
-    if followers_again := cancelled_again(store, revived):
-        return _blocked(again | followers_again)
-    _, causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in again])
-    if again and not causes:
-        return _blocked(again)
+    retried_cancelled = cancelled_again(store, (each for each in retried if each.after is State.SCHEDULED))
+    if revived_cancelled := cancelled_again(store, revived):
+        return _blocked(retried_cancelled | revived_cancelled)
+    _, causes = cancelled_followers(store, [id for id in _restarted(retried) if id not in retried_cancelled])
+    if retried_cancelled and not causes:
+        return _blocked(retried_cancelled)
     return Stranded(len(causes), sorted(id for id, parent in causes.items() if parent not in causes))
 
 
@@ -245,7 +257,7 @@ def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
 
 
 def _settle(store: Store, now: Micros | None) -> None:
-    """Finish the cancellations that no worker has passed on yet. They would otherwise arrive after the retry."""
+    """Cancel the followers that no worker has cancelled yet. Those cancellations would otherwise arrive after the retry."""
     deadline = monotonic() + _SETTLE_SECONDS
     while supports(store, Feature.WORKFLOWS) and monotonic() < deadline:
         promoted = store.promote(BATCH_SIZE, now)

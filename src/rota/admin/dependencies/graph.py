@@ -62,8 +62,11 @@ class _Side:
 
     members: dict[str, Member]
     edges: dict[str, list[str]]
+    """By a job's id, the ids of its neighbours in this direction."""
     partial: set[str] = field(default_factory=set)
+    """The ids of the jobs whose level may have more jobs than were read."""
     cut: bool = False
+    """As `Graph.cut`, for this direction."""
 
 
 _Neighbours = Callable[[str], tuple[dict[str, State | None], bool]]
@@ -93,12 +96,13 @@ def graph_of(store: Store, job: JobRow) -> Graph | None:
         return None
     above = _rows(up, job.id)
     # If the parents were read only in part, show them as one node, with the store's exact counts.
-    if above and not up.partial.isdisjoint(up.edges[job.id]) and (counts := flows.waiting([job.id]).get(job.id)):
+    has_unread_parents = above and not up.partial.isdisjoint(up.edges[job.id])
+    if has_unread_parents and (counts := flows.waiting([job.id]).get(job.id)):
         above[0] = [Node(_by_urgency([each for node in above[0] for each in node.members]), counts)]
     rows = [*reversed(above), [_node([centre], set())], *_rows(down, job.id)]
     nodes = {member.id: node for row in rows for node in row for member in node.members}
-    pairs = [(nodes[parent], nodes[id]) for id, found in up.edges.items() for parent in found]
-    pairs += [(nodes[id], nodes[follower]) for id, found in down.edges.items() for follower in found]
+    pairs = [(nodes[parent], nodes[id]) for id, parent_ids in up.edges.items() for parent in parent_ids]
+    pairs += [(nodes[id], nodes[follower]) for id, follower_ids in down.edges.items() for follower in follower_ids]
     edges = [(parent, follower) for parent, follower in dict.fromkeys(pairs) if parent is not follower]
     return Graph(rows, edges, up.cut or down.cut)
 
@@ -134,15 +138,15 @@ def _explore(store: Store, centre: Member, neighbours: _Neighbours, skipped: set
         side.members |= {member.id: member for member in level}
         if sampled:
             side.partial.update(ids)
-            side.cut |= len(ids) > 1
+            side.cut |= len(ids) > 1  # as in `_node`, a single job does not count as an incomplete group
     side.edges = {id: [other for other in side.edges.get(id, ()) if other in side.members] for id in side.members}
     return side
 
 
 def _rows(side: _Side, centre: str) -> list[list[Node]]:
     """Return the rows of one side, nearest first."""
-    found = [[side.members[id] for id in level if id != centre] for level in levels(side.edges)]
-    return [[_node(group, side.partial) for group in _groups(level)] for level in found if level]
+    by_level = [[side.members[id] for id in level if id != centre] for level in levels(side.edges)]
+    return [[_node(group, side.partial) for group in _groups(level)] for level in by_level if level]
 
 
 def _groups(level: list[Member]) -> list[list[Member]]:
@@ -159,8 +163,8 @@ def _groups(level: list[Member]) -> list[list[Member]]:
 def _node(members: list[Member], partial: set[str]) -> Node:
     succeeded = sum(member.state is State.SUCCEEDED for member in members)
     finished = sum(member.state.final for member in members)
-    counts = Waiting(len(members), succeeded, finished - succeeded, len(members) - finished)
-    return Node(_by_urgency(members), counts, len(members) > 1 and any(member.id in partial for member in members))
+    counts = Waiting(total=len(members), succeeded=succeeded, failed=finished - succeeded, open=len(members) - finished)
+    return Node(_by_urgency(members), counts, partial=len(members) > 1 and any(member.id in partial for member in members))
 
 
 def _by_urgency(members: Sequence[Member]) -> list[Member]:

@@ -1,4 +1,8 @@
-"""Runs a health check: reads the store, and collects what the modules of `problems` find."""
+"""Runs a health check: reads the store, and collects what the modules of the package `problems` find.
+
+A full check has two parts. `check_jobs` finds the kinds of problems in `JOB_PROBLEMS`. `check` finds the other kinds: it reads
+the store, and passes the data to the function `problems`, which does no I/O.
+"""
 
 from __future__ import annotations
 
@@ -86,15 +90,15 @@ def check(
     *,
     long_lived: bool = False,
 ) -> list[Problem]:
-    """Return the problems that `rota.admin.health.problems.kinds` finds. A `max_pause` of `None` disables that check.
+    """Return the problems of the kinds that are not in `JOB_PROBLEMS`. If `max_pause` is `None`, no pause is too long.
 
     Reads no finished job. Pass the result of `unfinished_counts` as `counts` to avoid reading it again.
     A `long_lived` process may have missed a deploy, so the workers' schedules replace those in its `registry`.
     """
-    health = store.vitals()
+    vitals = store.vitals()
     if StoreWarning.DISK_FULL not in ignore and (full := extended(store).full_disk()):
-        health = replace(health, warnings=[full, *health.warnings], names={**health.names, full: StoreWarning.DISK_FULL})
-    current = health.now if now is None else now
+        vitals = replace(vitals, warnings=[full, *vitals.warnings], names={**vitals.names, full: StoreWarning.DISK_FULL})
+    current = vitals.now if now is None else now
     workers = store.workers()
     running = {
         worker.id: len(previews(store).find(Filter((State.RUNNING,), worker=worker.claims_as), _MAX_COUNTED))
@@ -103,7 +107,8 @@ def check(
     counts = unfinished_counts(store, current) if counts is None else counts
     pauses = store.pauses()
     lock = extended(store).sealed()
-    # A wait counts from the last resume. The resume times are read only if a wait could be reported.
+    # A wait counts from the last resume. The resume times are read only if the length of a wait can matter: there is a wait
+    # limit, or a due job has waited so long that the lack of a worker would be critical.
     if max_wait.by_queue or any(current - count.oldest >= STARTUP_GRACE for count in due_counts(counts, current)):
         counts = since_resume(counts, resume_times(store, pauses, current))
     schedules, declared, queues = _read_schedules(store, registry, workers, max_wait, now, current, long_lived=long_lived)
@@ -117,7 +122,7 @@ def check(
         counts,
         workers,
         running=running,
-        warnings=health.warnings,
+        warnings=vitals.warnings,
         max_wait=max_wait,
         now=current,
         pauses=pauses,
@@ -125,7 +130,7 @@ def check(
         seal=lock,
         schedules=schedules,
         declared=declared,
-        names=health.names,
+        names=vitals.names,
         locked=locked,
         stored=[] if ProblemKind.SCHEDULE in ignore else [*due_stored(store, MAX_DUE, now), *stored_samples(store)],
         stalls=[] if lock is not None or ProblemKind.STALLED in ignore else stalled_workers(store, counts, workers, current),
@@ -157,10 +162,14 @@ def _read_schedules(
     if long_lived:
         declared = current_schedules(store, schedules, registry, workers, current)
         schedules = [row for row in schedules if (row.task, row.name) in declared]
-    if registry is not None:  # a schedule whose end has passed needs no worker to register it
-        unseen = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
+    if registry is not None:
+        # A declared schedule has no row until a worker registers it. If its end has already passed, it needs no row, so it is
+        # dropped from `declared`.
+        without_row = (declared & registry.entries.keys()) - {(row.task, row.name) for row in schedules}
         declared -= {
-            (task, name) for task, name in unseen if new_schedule(task, registry.entries[task, name].cron, "", current).ended
+            (task, name)
+            for task, name in without_row
+            if new_schedule(task, registry.entries[task, name].cron, "", current).ended
         }
     # An overdue schedule is judged by its queue's wait limit. Without the app's code, the queue comes from the task's
     # stored defaults.
@@ -194,17 +203,19 @@ def check_jobs(
     found = find_outages(store, failing, cancelled, streaks, current)
     found += crashing_jobs(store, [*retrying, *failing.failed], tasks or {}, current)
     found += throttled_tasks(store, streaks, counts, current)
-    hangs, hung = find_hangs(store, counts, tasks or {}, current)
-    retried = _rows(store, retrying[-MAX_EXAMINED:])
-    found += hangs + find_stopped_schedules(store, hung, retried, counts, streaks, current)
+    hang_problems, hung_jobs = find_hangs(store, counts, tasks or {}, current)
+    oldest_retrying = _rows(store, retrying[-MAX_EXAMINED:])  # `retrying` has the newest first
+    found += hang_problems + find_stopped_schedules(store, hung_jobs, oldest_retrying, counts, streaks, current)
     if has_history:
         # More workers or wider limits, the advice for a growing backlog, may not help a stuck queue.
         stuck = {each.queue for each in found if each.trouble is ProblemKind.STUCK_QUEUE and each.name not in ignore}
         found += growing_backlogs(store, [count for count in counts if count.queue not in stuck], current)
-    if ages and tasks and now is None:  # without the app's code its retention is unknown, and a test prunes nothing
+    # Without the app's code (`tasks`), its retention is unknown. A given `now` comes from the app's own clock, as in a test,
+    # and a test prunes nothing.
+    if ages and tasks and now is None:
         found += unpruned_jobs(store, ages)
     found += unscoped_names(store, current)
-    found += stuck_sequences(store, retried)
+    found += stuck_sequences(store, oldest_retrying)
     found += stranded_followers(stranded_jobs(store, cancelled))
     return [problem for problem in found if problem.name not in ignore]
 
@@ -237,9 +248,9 @@ def problems(
 
     `running` has the number of jobs of each worker whose lease has expired. `declared` lists the schedules in the code, by task
     and name. `names` maps the text of each warning to its name. `locked` has the due times of the jobs that open
-    transactions have locked, by queue and task. `stored` has the stored schedules that are due first, and some of every task.
-    `queues` has the queue of each overdue schedule, where it is known. `excused` has the queues and tasks whose long wait
-    is only a warning.
+    transactions have locked, by queue and task. `stored` has the stored schedules that have been due longest, and a sample of
+    each task's stored schedules. `queues` has the queue of each overdue schedule, where it is known. `excused` has the queues
+    and tasks whose long wait is only a warning.
 
     Jobs waiting in a paused queue are not a problem. Under a transfer lock (`seal`), only the lock and the store's warnings
     are reported.

@@ -1,4 +1,8 @@
-"""Which alerts stay open although the check no longer reports their problem, because nothing shows that it has ended."""
+"""Which alerts stay open although the check no longer reports their problem, because nothing shows that it has ended.
+
+A problem counts as reported again only if both its identity and its severity are unchanged. So a critical problem that has
+turned into a warning is examined here too.
+"""
 
 from __future__ import annotations
 
@@ -45,28 +49,35 @@ class Evidence(Struct, frozen=True):
 
 
 def is_unjudged(finding: Finding, evidence: Evidence) -> bool:
-    """Return whether a problem that the check has not found may still exist."""
+    """Return whether a finding's problem may still exist, although the check has not reported it with the same severity."""
     now, live = evidence.now, evidence.live
-    own = [each for each in evidence.counts if finding.queue in ("", each.queue) and finding.task in ("", each.task)]
-    due = due_counts(own, now)
-    if evidence.locked:  # the check then reports only the lock and the store's warnings
+    # The counts of the finding's queue and task. An empty queue or task matches all.
+    counts = [each for each in evidence.counts if finding.queue in ("", each.queue) and finding.task in ("", each.task)]
+    due = due_counts(counts, now)
+    if evidence.locked:
+        # The check then reports only the lock and the store's warnings, so it can judge no other kind of problem. A warning has
+        # the name `STORE`, or a name of its own that is no `ProblemKind`.
         return finding.name in set(ProblemKind) - {ProblemKind.STORE}
     match finding.name:
         case ProblemKind.UNKNOWN_TASK | ProblemKind.TASK_VERSION:
-            return any(is_paused(each, evidence.paused) or not able_workers(each.queue, each.task, live, now) for each in own)
+            # The check skips paused jobs, and it may report the jobs that no worker can run as a different problem.
+            return any(
+                is_paused(each, evidence.paused) or not able_workers(each.queue, each.task, live, now) for each in counts
+            )
         case ProblemKind.UNSERVED_QUEUE:
-            # Once the last worker has gone, one problem stands for all queues.
+            # Once the last worker has gone, the check reports one problem for all queues. This queue is still unserved then.
             return not live and any(not is_paused(each, evidence.paused) for each in due)
         case ProblemKind.SCHEDULE:
             found = {each.identity for each in evidence.problems if each.trouble is ProblemKind.SCHEDULE}
             if not finding.task:  # saved by Rota 0.3, where one problem stood for all schedules
                 return bool(found)
-            # Once its last worker has gone, an overdue stored schedule is only a warning within its queue's limit.
+            # Once its last worker has gone, an overdue stored schedule drops to a warning for as long as its queue may lack
+            # a worker. The schedule is still overdue, so its alert stays open.
             return finding.identity in found and finding.task in evidence.overdue
         case ProblemKind.FAILING if finding.task in evidence.idle:
             return True
         case ProblemKind.WAITING:
-            # A backlog that is about to end is only a warning, but its limit is still exceeded.
+            # A backlog that is about to end drops to a warning. Its wait limit is still exceeded, so its alert stays open.
             return any(each.identity == finding.identity for each in evidence.problems)
         case ProblemKind.SEQUENCE:
             return finding.job in evidence.halted
@@ -95,7 +106,7 @@ def unjudged(store: Store, findings: Sequence[Finding], problems: Sequence[Probl
     if not (missing := [each for each in findings if (each.identity, each.severity) not in found]):
         return []
     current = store.vitals().now if now is None else now
-    heads = [each.job for each in missing if each.name == ProblemKind.SEQUENCE and each.job]
+    halting_ids = [each.job for each in missing if each.name == ProblemKind.SEQUENCE and each.job]
     evidence = Evidence(
         now=current,
         problems=problems,
@@ -103,7 +114,7 @@ def unjudged(store: Store, findings: Sequence[Finding], problems: Sequence[Probl
         live=[worker for worker in store.workers() if worker.lease_until > current and not worker.crashed],
         paused=store.paused(current).queues,
         locked=extended(store).sealed() is not None,
-        halted={job.id for job in previews(store).get(heads) if job.halted} if heads else (),
+        halted={job.id for job in previews(store).get(halting_ids) if job.halted} if halting_ids else (),
         overdue=_overdue_tasks(store, current) if any(each.name == ProblemKind.SCHEDULE for each in missing) else (),
         idle=_idle_tasks(store, {each.task for each in missing if each.name == ProblemKind.FAILING}, current),
     )

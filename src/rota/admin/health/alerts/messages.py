@@ -76,7 +76,8 @@ def _summary(finding: Finding) -> str:
     """Return the summary on one line, with mentions broken by a zero-width space: chat services find them in plain text too."""
     text = one_line(finding.summary)
     if len(text) > _MAX_SUMMARY:
-        text = f"{text[: _MAX_SUMMARY // 2]}…{text[-_MAX_SUMMARY // 2 :]}"  # the advice is at the end
+        # Cut the middle, because the advice is at the end.
+        text = f"{text[: _MAX_SUMMARY // 2]}…{text[-_MAX_SUMMARY // 2 :]}"
     return _MARKUP.sub("\\g<0>\u200b", text)
 
 

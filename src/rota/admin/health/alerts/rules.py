@@ -62,8 +62,11 @@ class Alert(Struct, frozen=True):
     A short gap does not reset the sum, so an intermittent problem adds up.
     """
     gone_at: Micros | None = None
+    """The time of the first round that no longer found the problem, or `None` while the problem is present."""
     absent: Micros = 0
+    """How long the problem has been gone, summed over the rounds since `gone_at`."""
     announced: Severity | None = None
+    """The severity with which the alert was last announced, or `None` if it has not been announced."""
 
 
 class AlertState(Struct, frozen=True):
@@ -92,7 +95,7 @@ def evaluate(
 
     `found` has the problems of each store, or `None` if the store is unavailable. An unavailable store is a problem itself, and
     its other alerts stay as they are. An alert whose finding is in `unjudged` stays open too. An alert is announced once, and
-    once more if it turns from a warning into an outage.
+    once more if its severity rises from warning to critical.
     """
     # The time that this round adds to an alert's `present` or `absent`.
     step = min(max(0, now - state.at), policy.max_step)
@@ -101,7 +104,12 @@ def evaluate(
     kept, firing, resolved = [], [], []
     for key, finding in findings.items():
         old = known.get(key)
-        alert = Alert(finding, now) if old is None else Alert(finding, old.since, old.present + step, announced=old.announced)
+        alert = (
+            Alert(finding, since=now)
+            if old is None
+            else Alert(finding, since=old.since, present=old.present + step, announced=old.announced)
+        )
+        # Announce a problem that has lasted long enough, unless it was already announced with this severity or as critical.
         if alert.present >= policy.hold and alert.announced not in (finding.severity, Severity.CRITICAL):
             alert = replace(alert, announced=finding.severity)
             firing.append(alert)
@@ -133,10 +141,10 @@ def split(changes: Changes, most: int, fits: Callable[[Changes], bool]) -> tuple
     """
 
     def cut(number: int) -> tuple[Changes, Changes]:
-        resolved = max(0, number - len(changes.firing))
+        resolved_count = max(0, number - len(changes.firing))
         return (
-            Changes(changes.at, changes.firing[:number], changes.resolved[:resolved]),
-            Changes(changes.at, changes.firing[number:], changes.resolved[resolved:]),
+            Changes(changes.at, changes.firing[:number], changes.resolved[:resolved_count]),
+            Changes(changes.at, changes.firing[number:], changes.resolved[resolved_count:]),
         )
 
     for number in range(most, 1, -1):

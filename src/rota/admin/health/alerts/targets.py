@@ -96,14 +96,16 @@ class Target:
         self.resolves = not only_opens
         """Whether the service is told that a problem has ended.
 
-        In a service that cannot resolve incidents, that message would open a second incident.
+        In a service that cannot resolve incidents, that message would open a second incident. For a service in
+        `_INCIDENT_KEYS`, the URL's `action` decides, as set below.
         """
         self._sets_priority = self._scheme in _CLOSED_BY_ALIAS and "priority" not in parse_qs(url.partition("?")[2].lower())
         if self._scheme in _INCIDENT_KEYS:
             require(service, _INCIDENT_KEYS[self._scheme], "action", library="Apprise", purpose="merge and resolve incidents")
             self._prefix = getattr(service, _INCIDENT_KEYS[self._scheme]) or "rota"
-            if self._service.action == service.template_args["action"]["default"]:
-                self._service.action = "map"  # a success resolves, and anything else triggers
+            has_default_action = self._service.action == service.template_args["action"]["default"]
+            if has_default_action:
+                self._service.action = "map"  # a message of the kind `success` resolves the incident, and any other triggers it
             self.resolves = self._service.action in _RESOLVING_ACTIONS
         if self._scheme in _CLOSED_BY_ALIAS:
             module, table = sys.modules[type(service).__module__], _CLOSED_BY_ALIAS[self._scheme]
@@ -121,7 +123,7 @@ class Target:
         return bool(len(sent) <= _USABLE_LENGTH * service.body_maxlen)
 
     def send(self, message: Message, incident: str = "") -> None:
-        """Raises `DeliveryFailed`. A pager opens the `incident` or, for a success, resolves it."""
+        """Raises `DeliveryFailed`. A pager opens the `incident`, or resolves it if the message's kind is `success`."""
         if self._sets_priority:
             self._service.priority = _PRIORITIES.get(message.kind, _PRIORITIES["warning"])
         if self._scheme in _INCIDENT_KEYS:
@@ -210,7 +212,10 @@ def _scheme(service: Any) -> str:
 
 
 def _only_appends(service: object) -> bool:
-    """Return whether the URL names Better Stack's logs, an existing issue of GitHub, or only existing tasks of Vikunja."""
+    """Return whether a service in `_NEVER_RESOLVED` is set up to append each message to something, instead of opening an item.
+
+    That is so if the URL names Better Stack's logs, an existing issue of GitHub, or only existing tasks of Vikunja.
+    """
     if _scheme(service) == "vikunja":
         return all(kind == "task" for kind, _ in cast("Any", service).targets)
     return getattr(service, "mode", None) == "logs" or getattr(service, "number", None) is not None

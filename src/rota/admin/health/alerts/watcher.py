@@ -68,9 +68,9 @@ class Watcher(Generic[A]):
     def run_round(self) -> None:
         readings = self._read_stores()
         found = {name: None if each is None else each.problems for name, each in readings.items()}
-        undecided = {finding for each in readings.values() if each is not None for finding in each.unjudged}
+        unjudged_findings = {finding for each in readings.values() if each is not None for finding in each.unjudged}
         now = machine_now()
-        self._saved.state, changes = evaluate(self._saved.state, found, self._policy, now, undecided)
+        self._saved.state, changes = evaluate(self._saved.state, found, self._policy, now, unjudged_findings)
         if changes is not None:
             message = self._compose(changes)
             log.log(logging.WARNING if changes.firing else logging.INFO, "%s", " ".join(message.body.split()))
@@ -127,7 +127,7 @@ class Watcher(Generic[A]):
             log.info("notified %s", target.label)
 
     def _incident(self, changes: Changes) -> str:
-        """Return a key for the first problem that stays the same across restarts, hosts and changes of a password."""
+        """Return the incident key of the first problem. The key is the same across restarts, hosts and password changes."""
         finding = (changes.firing or changes.resolved)[0].finding
         app = self._apps.get(finding.store)
         parts = (finding.store if app is None else _without_credentials(location(app)), *finding.identity)

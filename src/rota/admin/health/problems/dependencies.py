@@ -20,13 +20,16 @@ from rota.stores.previews import previews
 
 
 def stuck_sequence(head: JobRow) -> Problem:
-    """Report the sequence whose later jobs wait for this one, which failed."""
-    skip = "delete" if head.halted else "cancel"
+    """Report the sequence whose later jobs wait for `head`, a job whose last attempt failed.
+
+    The problem is critical if `head` has failed permanently, and only a warning while `head` will be retried.
+    """
+    removal = "delete" if head.halted else "cancel"
     text = (
         f"sequence {head.sequence!r} stands still behind a job of {head.task} that failed "
-        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or {skip} it"
+        f"({one_line(head.reason or 'no message')[:200]}): fix and retry that job, or {removal} it"
     )
-    redacted = f"a sequence stands still behind job {head.id} of {head.task}, which failed: fix and retry it, or {skip} it"
+    redacted = f"a sequence stands still behind job {head.id} of {head.task}, which failed: fix and retry it, or {removal} it"
     return Problem(
         ProblemKind.SEQUENCE,
         text,
@@ -79,6 +82,7 @@ def stuck_sequences(store: Store, retrying: Sequence[JobRow]) -> list[Problem]:
 
 def _sequence_heads(store: Store, jobs: Sequence[JobRow]) -> list[JobRow]:
     """Return each of the jobs that keeps the next job of its sequence waiting."""
+    # A job can block its sequence only if it has halted the sequence or is unfinished.
     candidates = [job for job in jobs if job.sequence is not None and (job.halted or not job.state.final)]
     heads = []
     for job in candidates[:MAX_ONE_BY_ONE]:

@@ -69,7 +69,7 @@ MAX_EXAMINED = 500
 """The most finished jobs of one state that are examined."""
 _MAX_SAMPLES = 10
 _MAX_USUAL = 10
-"""The most tasks whose usual rates are read. The others count as tasks that never fail."""
+"""The most tasks whose usual rates are read. Any further task is judged as if its usual failure rates were zero."""
 _NONE = Activity()
 FAILING_RATE = 0.05
 """The failure rate from which a task counts as failing."""
@@ -92,6 +92,7 @@ class Usual(Struct, frozen=True):
     jobs: float = 0.0
     """The share of its jobs that fail permanently."""
     attempts: float = 0.0
+    """The share of its attempts that fail."""
 
 
 WORST_USUAL = Usual(0.5, 0.5)
@@ -118,7 +119,7 @@ class TaskHealth(Struct, frozen=True):
     is_polling: bool = False
     """Whether jobs wait after `Retry`. They are not among `retrying`."""
     superseded: Container[str] = ()
-    """The ids of the `retrying` jobs that have a successor. They cannot be retried."""
+    """The ids of the `retrying` jobs that a later debounced call has superseded. They cannot be retried."""
 
     def activity(self, span: Micros) -> Activity:
         return self.periods[SPANS.index(span)].activity.get(self.task, Activity())
@@ -141,7 +142,8 @@ def last_success(streak: Streak | None, total: Activity, retained: Micros, retai
     `total` is the task's history. `retained` is its last success among the retained jobs, which are complete from
     `retained_since`. The history and the retained jobs fill in for a streak that lags, and for workers that record no streak.
     """
-    # A success before `known_since` would have left no trace, so the task may have succeeded as late as that.
+    # A success before `known_since` would have left no trace, so the task may have succeeded as late as that. If the history
+    # has errors or expiries of the task, it would have its successes too, as far back as the history is kept.
     known_since = now - RETENTION[HOUR] if total.errors or total.expired else retained_since
     if streak is not None:
         # A streak is dated to the second, by a worker's estimate of the store's clock.
@@ -150,7 +152,10 @@ def last_success(streak: Streak | None, total: Activity, retained: Micros, retai
 
 
 def usual_rates(total: Activity, points: Sequence[Activity]) -> Usual:
-    """Return the lowest rates that a task's `total` had before any of these latest points, so that an outage raises neither.
+    """Return a task's usual failure rates. `total` is its whole history, and `points` are the latest parts of that history.
+
+    The rates are computed as they stood before each point. The lowest are returned, so that a recent outage does not raise
+    the usual rates.
 
     >>> usual_rates(Activity(succeeded=135, failed=45), [Activity(succeeded=45, failed=35)])
     Usual(jobs=0.1, attempts=0.1)
@@ -169,11 +174,12 @@ def usual_rates(total: Activity, points: Sequence[Activity]) -> Usual:
 def is_outage(health: TaskHealth, usual: Usual) -> bool:
     """Return whether the task's work is not being done. It counts jobs, not attempts, so one job's retries are no outage."""
     in_a_row = health.unrecovered
-    enough = _without_abandons(in_a_row) >= _IN_A_ROW or len(in_a_row) >= _ABANDONED_IN_A_ROW
+    is_long_series = _without_abandons(in_a_row) >= _IN_A_ROW or len(in_a_row) >= _ABANDONED_IN_A_ROW
     # Three signs of an outage follow: a failed scheduled run, many failures in a row, and a large share of failures.
-    if health.run_failed and _is_unusual(max(1, len(in_a_row)), 0, usual.jobs):
+    if health.run_failed and _is_unusual(failed=max(1, len(in_a_row)), succeeded=0, usual=usual.jobs):
         return True
-    if enough and _is_unusual(len(in_a_row), 0, usual.attempts):
+    # `in_a_row` includes retrying jobs, so it is compared with the usual rate of failed attempts.
+    if is_long_series and _is_unusual(failed=len(in_a_row), succeeded=0, usual=usual.attempts):
         return True
     return _has_unusual_share(health, usual)
 
@@ -185,6 +191,7 @@ def _has_unusual_share(health: TaskHealth, usual: Usual) -> bool:
     span = FAILURE_REPORTED_FOR if recent.errors and recent_jobs < _MIN_JOBS else RECENT
     still_fails = health.activity(_ONGOING).errors or health.within(_ONGOING, [*health.failed, *health.retrying])
     recovered = recent.succeeded and not still_fails
+    # A recovery ends the outage at once, except for a task with few jobs, which is still judged over the hour.
     if recovered and span == RECENT:
         return False
     activity = health.activity(span)
@@ -221,6 +228,7 @@ def is_idle_after_failures(streak: Streak, retrying: Sequence[FailedJob], now: M
     failures = [each.at for each in streak.failures if each.error_type != _ABANDON]
     failures += [job.failed_at for job in retrying if job.task == streak.task and job.error_type != RETRY]
     is_idle = now - streak.last_success >= _ONGOING
+    # The last test means that the task had not recovered: no success came `_ONGOING` or more after its last failure.
     return is_idle and len(failures) >= _MIN_FAILURES and streak.last_success - max(failures) < _ONGOING
 
 
@@ -233,13 +241,13 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
     if not jobs and health.run_failed and outage:
         jobs = list(health.failed[:1])
-    # `unlisted` counts the failures that the history shows, whether or not `jobs` has them. The history includes jobs that have
-    # since been retried or deleted, so after a success it is used only for a task without a streak.
+    # `in_history` counts the failures that the history shows, whether or not `jobs` has them. The history includes jobs that
+    # have since been retried or deleted, so after a success it is used only for a task without a streak.
     if recent.succeeded:
-        unlisted = recent.failed if health.streak is None else 0
+        in_history = recent.failed if health.streak is None else 0
     else:
-        unlisted = recent.failed if health.is_polling else recent.errors
-    has_failures = jobs or unlisted >= _MIN_FAILURES
+        in_history = recent.failed if health.is_polling else recent.errors
+    has_failures = jobs or in_history >= _MIN_FAILURES
     errors = max(recent.errors, len(health.within(RECENT, jobs)))
     works = errors < FAILING_RATE * (errors + recent.succeeded)
     if task == OTHER or not (outage or (has_failures and not works)):
@@ -258,25 +266,25 @@ def _failing_problem(health: TaskHealth, jobs: Sequence[FailedJob], since: Micro
     if not jobs:
         text += "" if recent.succeeded else ", and none has succeeded since"
         return Problem(ProblemKind.FAILING, f"{text}: see the workers' logs", task=task, severity=severity)
-    own = [job for job in jobs if job.id not in health.superseded]
-    if len(own) < len(jobs):
-        text += f", and later calls have superseded {len(jobs) - len(own):,} of its jobs before their retry"
-    start = _period_start(own, health.failed, since)
-    kept = [job for job in jobs if job.id not in health.pruned]
-    [(kind, _)] = Counter(job.error_type for job in kept or jobs).most_common(1)
-    if not kept:
+    not_superseded = [job for job in jobs if job.id not in health.superseded]
+    if len(not_superseded) < len(jobs):
+        text += f", and later calls have superseded {len(jobs) - len(not_superseded):,} of its jobs before their retry"
+    start = _period_start(not_superseded, health.failed, since)
+    retained = [job for job in jobs if job.id not in health.pruned]
+    [(kind, _)] = Counter(job.error_type for job in retained or jobs).most_common(1)
+    if not retained:
         text += f": {one_line(public_name(kind)) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
         if outage:
             text += f"; this ends when it succeeds, or with rota jobs delete --status failed --task {quote(task)}"
         return Problem(ProblemKind.FAILING, text, len(jobs), task=task, severity=severity, failed_since=start)
-    sample = max((job for job in kept if job.error_type == kind), key=lambda job: job.failed_at)
+    sample = max((job for job in retained if job.error_type == kind), key=lambda job: job.failed_at)
     kind, message = public_name(kind), public_name(sample.error)
     error = one_line(message if message.startswith(kind) else f"{kind}: {message}")
     redacted = f"{text}: {one_line(kind) or 'an error'}; see rota jobs show {sample.id}"
     return Problem(
         ProblemKind.FAILING,
         f"{text}: {error}",
-        len(own),
+        len(not_superseded),
         task=task,
         job=sample.id,
         severity=severity,
@@ -286,10 +294,10 @@ def _failing_problem(health: TaskHealth, jobs: Sequence[FailedJob], since: Micro
 
 
 def _period_start(jobs: Sequence[FailedJob], failed: Sequence[FailedJob], since: Micros) -> Micros:
-    """Return the start of a problem's period.
+    """Return a problem's `failed_since`: the start of the period in which its `jobs` failed.
 
-    The period begins after `since`, or at the earliest failure of the problem's `jobs` if that is earlier. It never includes a
-    `failed` job that is not one of `jobs`.
+    The period begins just after `since`, or at the earliest failure of `jobs` if that is earlier. The start is then moved past
+    every `failed` job that is not one of `jobs`, so that the period includes no such job.
     """
     ids = {job.id for job in jobs}
     earliest = min([since + 1, *(job.failed_at for job in jobs)])
@@ -322,9 +330,9 @@ def find_outages(
     """
     totals = usual_activity(store)
     history_by_span = {RECENT: _activity(store, RECENT, now)}
-    waiting = failing.retrying or ()
-    polling = {job.task for job in waiting if job.error_type == RETRY}
-    retrying = _by_task(job for job in waiting if job.error_type != RETRY)
+    polling_or_retrying = failing.retrying or ()
+    polling = {job.task for job in polling_or_retrying if job.error_type == RETRY}
+    retrying = _by_task(job for job in polling_or_retrying if job.error_type != RETRY)
     failed, pruned = _failed_by_task(store, failing, streaks)
     # `expiries` and `last_failures` are lists of (task, time).
     expiries = [(job.task, job.finished_at or 0) for job in cancelled if job.expired]
@@ -332,11 +340,11 @@ def find_outages(
     tasks_with_expiries = {task for task, _ in expiries}
     last_failures = [(task, jobs[0].failed_at) for task, jobs in failed.items()]
     troubles = expiries + last_failures
-    hidden = []
+    pushed_out = []
     # If the list of cancelled jobs is full, newer cancellations may have pushed superseded jobs out of it.
     if len(cancelled) >= MAX_EXAMINED:
-        hidden = hidden_cancellations(store, history_by_span[RECENT], totals, cancelled[-1].finished_at or 0)
-    chains = failing_chains(store, [*cancelled, *hidden])
+        pushed_out = hidden_cancellations(store, history_by_span[RECENT], totals, cancelled[-1].finished_at or 0)
+    chains = failing_chains(store, [*cancelled, *pushed_out])
     has_symptoms = (
         retrying
         or chains
@@ -380,7 +388,7 @@ def find_outages(
         for task in sorted({*failed, *retrying, *tasks_with_errors})
     ]
     found = _failing_tasks(store, tasks, totals, now)
-    if isinstance(failing.failed, Partial) or (isinstance(waiting, Partial) and waiting):
+    if isinstance(failing.failed, Partial) or (isinstance(polling_or_retrying, Partial) and polling_or_retrying):
         found = [replace(each, text=f"{each.text}; it may have more such jobs than were counted") for each in found]
 
     # Expiries are judged over `RECENT`, over the last hour, and over the time since each task's last success.
@@ -489,36 +497,38 @@ def _usual(store: Store, task: str, totals: Mapping[str, Activity], now: Micros)
 
 
 def _tasks_with_failed_runs(store: Store, tasks: Sequence[TaskHealth], now: Micros) -> set[str]:
-    """Return the tasks with a scheduled run that has failed permanently, and that has not succeeded since."""
+    """Return the tasks of which a scheduled run has failed permanently, unless a later success has made up for it."""
     view = previews(store)
     latest = [each.failed[0].id for each in tasks if each.failed and each.failed[0].failed_at > each.last_success]
     # First, the tasks whose latest failed job is a scheduled run and has no success after it.
     found = {job.task for job in view.get(latest[:MAX_EXAMINED]) if SCHEDULE.read(whole_call(view, job).context)}
     by_name = {each.task: each for each in tasks}
-    rows = [row for row in store.schedules(now)[1] if row.task in by_name]
-    # The failure of a pruned run counts only while its schedule exists.
+    declared_rows = [row for row in store.schedules(now)[1] if row.task in by_name]
+    # Second, the failed runs that the streaks record, which may have been pruned. Such a run counts only while its schedule
+    # exists, either as a declared schedule or as a stored one.
     unrecovered = {
         (each.task, run.schedule or "")
         for each in tasks
         for run in (each.streak.failed_runs if each.streak else ())
         if run.at > each.last_success
     }
-    declared = {(row.task, row.name) for row in rows}
+    declared = {(row.task, row.name) for row in declared_rows}
     found |= {task for task, _ in unrecovered & declared}
-    if others := sorted(unrecovered - declared):
-        found |= {each.job.task for each in extended(store).stored_schedules(others[:MAX_EXAMINED])}
+    if undeclared := sorted(unrecovered - declared):
+        found |= {each.job.task for each in extended(store).stored_schedules(undeclared[:MAX_EXAMINED])}
     # Last, the schedules whose own runs keep failing, even if other jobs of the task succeed.
-    schedules = Counter(row.task for row in rows)
-    for row in rows:
+    schedule_counts = Counter(row.task for row in declared_rows)
+    for row in declared_rows:
         health = by_name[row.task]
         runs = [job for _, job in last_runs(row)]
         success = 0 if health.streak is None else health.streak.schedules.get(row.name, 0)
         failures = {job.id for job in health.failed if job.id in runs and job.failed_at > success}
         # If the task has one schedule, a success of another job makes up for one failed run. If it has several, the success may
         # belong to another schedule, so no failed run is tolerated.
-        tolerated = 1 if schedules[row.task] == 1 else 0
+        tolerated = 1 if schedule_counts[row.task] == 1 else 0
         if len(failures) > tolerated:
-            # A missing run that has no recorded failure was pruned after a success that may not be recorded.
+            # The schedule counts only if its latest finished run is one of the failures. A run that is no longer stored has
+            # finished. If it has no recorded failure, it was pruned after a success, which may not be recorded.
             states = {job.id: job.state for job in view.get(runs)}
             last_finished = next((id for id in runs if id not in states or states[id].final), None)
             if last_finished in failures:
@@ -537,7 +547,7 @@ def expiring_tasks(periods: Sequence[Period], cancelled: Sequence[JobRow]) -> li
             activity = period.activity.get(task, Activity())
             ran = activity.succeeded + activity.failed
             if activity.expired < FAILING_RATE * (ran + activity.expired):
-                break
+                break  # the task works in this period, so the longer periods are not examined
             if activity.expired >= _MIN_EXPIRED:
                 text = (
                     f"{activity.expired:,} of the last {ran + activity.expired:,} jobs of {task} expired before they started: "
@@ -546,7 +556,7 @@ def expiring_tasks(periods: Sequence[Period], cancelled: Sequence[JobRow]) -> li
                 sample = next((job.id for job in cancelled if job.task == task and job.expired), None)
                 severity = Severity.of(outage=activity.expired >= ran + _OUTAGE_MARGIN)
                 found.append(Problem(ProblemKind.EXPIRING, text, activity.expired, task=task, job=sample, severity=severity))
-                break
+                break  # one problem for each task
     return found
 
 

@@ -65,10 +65,10 @@ def usual_run_time(activity: Activity) -> Micros | None:
 
 
 def is_overlong(job: JobRow, task: TaskTraits | None, usual: Micros | None, now: Micros, logged_at: Micros = 0) -> bool:
-    """Return whether a job has outlasted its timeout.
+    """Return whether a job has run too long.
 
-    A job without a timeout is overlong if it has neither reported progress nor logged for much longer than its task usually
-    runs.
+    A job with a timeout is overlong once it has outlasted the timeout by `GRACE`. A job without a timeout is overlong if it has
+    neither reported progress nor logged for much longer than its task usually runs.
     """
     if (timeout := timeout_of(job, task)) is not None:
         return run_time(job, now) >= timeout + GRACE
@@ -103,7 +103,10 @@ def _silence(job: JobRow, now: Micros) -> Micros:
 
 
 def ignores_cancel(job: JobRow, cancelled_at: Micros | None, now: Micros) -> bool:
-    """Return whether a cancelled job should have ended by now. Only an operator's cancellation has a recorded time."""
+    """Return whether a cancelled job should have ended by now.
+
+    Only an operator's cancellation has a recorded time. Without `cancelled_at`, the job's whole run time is judged instead.
+    """
     return run_time(job, now) >= STUCK_AFTER if cancelled_at is None else now - cancelled_at >= GRACE
 
 
@@ -114,15 +117,16 @@ def overlong_jobs(
     found = []
     for job, number in _groups(jobs):
         if (timeout := timeout_of(job, tasks.get(job.task))) is not None:
-            norm = f"although its timeout is {format_duration(timeout)}"
+            expected = f"although its timeout is {format_duration(timeout)}"
             if job.sequence is not None or job.debounce_key is not None:
-                norm += f" (later jobs wait for its thread for up to {format_duration(delay_limit(timeout))} after that)"
+                expected += f" (later jobs wait for its thread for up to {format_duration(delay_limit(timeout))} after that)"
         elif (time := usual.get(job.task)) is None:
-            norm = "and the history has no success of that task to compare it with"
+            expected = "and the history has no success of that task to compare it with"
         else:
-            norm = f"although 95% of its attempts end within {format_runtime(time) if time < GRACE else format_duration(time)}"
+            duration = format_runtime(time) if time < GRACE else format_duration(time)
+            expected = f"although 95% of its attempts end within {duration}"
         text = (
-            f"{_subject(job)} has been running for {format_duration(run_time(job, now))}, {norm}: "
+            f"{_subject(job)} has been running for {format_duration(run_time(job, now))}, {expected}: "
             f"see where it is with rota jobs stack {job.id}"
         )
         found.append(
@@ -248,11 +252,11 @@ class _Search:
 
     def problems(self) -> tuple[list[Problem], list[JobRow]]:
         now = self._now
-        old = [job for job in self._running if run_time(job, now) >= GRACE]
-        cancelling = [job for job in old if job.cancelling][:_MAX_EXAMINED]
+        past_grace = [job for job in self._running if run_time(job, now) >= GRACE]
+        cancelling = [job for job in past_grace if job.cancelling][:_MAX_EXAMINED]
         cancelled_at = {job.id: self._cancelled_at(job) for job in cancelling}
         ignoring = [job for job in cancelling if ignores_cancel(job, cancelled_at[job.id], now)]
-        overlong = [job for job in old if job not in ignoring and self._is_overlong(job)]
+        overlong = [job for job in past_grace if job not in ignoring and self._is_overlong(job)]
         # A preview may lack the job's own timeout, so each candidate is tested again in full.
         overlong = [job for job in overlong if self._is_overlong(self._whole(job))]
         hung = [*ignoring, *overlong]
@@ -304,35 +308,36 @@ class _Search:
         pauses = store.pauses()
         paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
         counts = since_resume(self._counts, resume_times(store, pauses, now))
-        settled = [worker for worker in self._workers if now - worker.started_at >= GRACE]
+        past_startup = [worker for worker in self._workers if now - worker.started_at >= GRACE]
         # Jobs that no worker can run are reported as an unserved queue or an unknown task.
-        late = [each for each in long_waiting(counts, paused, now) if able_workers(each.queue, each.task, settled, now)]
+        late = [each for each in long_waiting(counts, paused, now) if able_workers(each.queue, each.task, past_startup, now)]
         if not late:
             return []
-        moving = {job.queue for job in self._running if self._is_at_work(job) and job.id not in hung}
-        # A queue that only waits for its limits is stuck only behind a hung job.
-        late = [each for each in late if each.queue not in moving and (each.state is State.QUEUED or hung)]
-        moved = self._moved_queues() if late else ()
+        # A queue is not stuck if one of its jobs is at work, or if one of its attempts has ended recently.
+        with_working_job = {job.queue for job in self._running if self._is_at_work(job) and job.id not in hung}
+        # Held jobs wait for a limit, and are stuck only behind a hung job. So their counts are dropped if `hung` is empty.
+        late = [each for each in late if each.queue not in with_working_job and (each.state is State.QUEUED or hung)]
+        with_ended_attempt = self._moved_queues() if late else ()
         # For each queue, the count with the longest wait. A count of queued jobs is preferred to a count of held jobs.
         longest_waits: dict[str, Count] = {}
         for count in sorted(late, key=lambda count: count.state is State.HELD):
-            if count.queue not in moved:
+            if count.queue not in with_ended_attempt:
                 longest_waits.setdefault(count.queue, count)
         found = []
         for queue, count in islice(longest_waits.items(), _MAX_EXAMINED):
             if (job := oldest_job(store, count)) is None:
                 continue
             due = (each for each in counts if each.queue == queue and each.state in (State.QUEUED, State.HELD))
-            waiting = [each for each in due if not is_paused(each, paused)]
+            unpaused_due = [each for each in due if not is_paused(each, paused)]
             if job.held_by is None:
                 workers = able_workers(queue, job.task, self._workers, now)
                 load = occupancy(queue, job.due, workers, self._running, self._counts, paused)
-                found.append(starved_queue(job, waiting, load, hung, self._is_busy(load, hung), now))
+                found.append(starved_queue(job, unpaused_due, load, hung, self._is_busy(load, hung), now))
                 continue
             limit, key = job.held_by
             holders = self._holders(limit, key)
             if holders and all(id in hung for id in holders):
-                found.append(blocked_queue(job, waiting, limit, holders[0], now))
+                found.append(blocked_queue(job, unpaused_due, limit, holders[0], now))
         return found
 
     def _is_busy(self, load: Occupancy, hung: Container[str]) -> bool:
@@ -347,9 +352,9 @@ class _Search:
         The first test reads nothing. The second reads the task's history, and the third the job's whole context and its log.
         """
         task, now = self._tasks.get(job.task), self._now
-        if is_at_work(job, task, None, now) or is_at_work(job, task, self._usual.get(job.task), now):
+        if is_at_work(job, task, usual=None, now=now) or is_at_work(job, task, self._usual.get(job.task), now):
             return True
-        return is_at_work(self._whole(job), task, None, now, self._logged_at(job))
+        return is_at_work(self._whole(job), task, usual=None, now=now, logged_at=self._logged_at(job))
 
     def _whole(self, job: JobRow) -> JobRow:
         """Return the job with its own timeout, which is at the end of its context and so may be missing from a preview."""
