@@ -96,7 +96,11 @@ def deadline_of(wait: bool, timeout: Timeout) -> float:
 
 
 def ask(app: App, request: WorkerRequest, name: str) -> Asked:
-    """Store a request for the live workers with this name, id or supervisor, or for all. Raises `ConfigError`."""
+    """Store a request for the live workers with this name, id or supervisor, or for all workers.
+
+    A request by name, or to all, also reaches the workers that a supervisor starts later. Raises `ConfigError` if `name`
+    matches no live worker, unless `name` stands for all workers.
+    """
     store = extended(app.store, needs="ask_workers")
     present = app.now() or store.vitals().now
     addressed = _addressed(store, name, present)
@@ -105,19 +109,25 @@ def ask(app: App, request: WorkerRequest, name: str) -> Asked:
         known = f"the store has {describe_workers(live)}" if live else "none is running"
         raise ConfigError(f"no live worker has the name or id {name!r}: {known}")
     try:
-        if name == EVERY or any(each.supervisor and name != each.id for each in addressed):
+        # A supervisor may replace an addressed worker. A request by id is not meant for the replacement.
+        reaches_later_workers = name == EVERY or any(each.supervisor and name != each.id for each in addressed)
+        if reaches_later_workers:
             save_request(app.store, SupervisorRequest(name, request, present))
-            addressed = _addressed(store, name, present)  # a worker joins before it reads the request, so none is missed
+            # List the workers again. A starting worker registers before it reads the saved request, so that worker either is
+            # in the new list or finds the request.
+            addressed = _addressed(store, name, present)
+        # A crashed worker takes no request, and a worker that is stopping cannot resume.
         ids = [each.id for each in addressed if not each.crashed and not (request is WorkerRequest.RESUME and each.stopping)]
         stored = set(store.ask_workers(ids, request)) if ids else set()
     except StoreUnavailable as error:
         if request is not WorkerRequest.RESUME:
             error.args = (f"{error}. To stop a worker without the store, send its process SIGTERM",)
         raise
-    if request is WorkerRequest.RESUME:  # a worker that takes no requests is never quiet
+    if request is WorkerRequest.RESUME:
         resumed = [each for each in addressed if each.id in stored]
-        # A resume that reaches no worker is an error only if it named a worker.
-        return Asked(request, resumed, [] if name == EVERY or resumed else addressed)
+        # A worker that takes no requests is never quiet, so it needs no resume. The addressed workers count as unable only if
+        # the request has a name and has reached none of them.
+        return Asked(request, resumed, unable=[] if name == EVERY or resumed else addressed)
     unable = [each for each in addressed if each.crashed or not each.takes_requests]
     # A worker for which nothing was stored is stopping or has just left, which is as good as obeying.
     return Asked(request, [each for each in addressed if each not in unable], unable)
@@ -139,6 +149,7 @@ def describe_workers(workers: Sequence[WorkerRow]) -> str:
 
 
 def _addressed(store: Store, name: str, now: Micros) -> list[WorkerRow]:
+    """Return the live workers that `name` selects, without fault reports and workers that a version gate has shut out."""
     live = [each for each in store.workers() if each.lease_until > now and not (each.reported_fault or each.outdated)]
     return [each for each in live if name in (EVERY, each.name, each.id, each.supervisor)]
 
@@ -149,6 +160,7 @@ def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
     ids = {each.id for each in asked.workers}
     while ids:
         present = app.now() or store.vitals().now
+        # If a version gate shuts a worker out during the wait, its `id` may change. `claims_as` is still the original id.
         pending = [
             each for each in store.workers() if each.claims_as in ids and _is_pending(store, each, asked.request, present)
         ]
@@ -164,11 +176,13 @@ def _delays(app: App, asked: Asked, deadline: float) -> Iterator[float]:
 
 
 def _is_pending(store: Store, worker: WorkerRow, request: WorkerRequest, now: Micros) -> bool:
+    """Return whether the worker has yet to obey. Raises `RotaError` if its lease has expired or the request was replaced."""
     if worker.lease_until <= now:
         raise RotaError(f"worker {worker.name} has lost its lease, so it may not have obeyed: check its process")
     # A later request to stop also fulfils a request to be quiet.
     # Any other later request has replaced ours, so the worker will never obey it.
-    if worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP):
+    is_replaced = worker.request != request and (request is WorkerRequest.RESUME or worker.request != WorkerRequest.STOP)
+    if is_replaced:
         raise RotaError(f"worker {worker.name} has since got the request {worker.request!r}: see rota audit")
     if request is WorkerRequest.RESUME:
         return worker.quiet

@@ -1,4 +1,8 @@
-"""The transfer itself: lock both stores, copy everything, verify the copy and unlock the target."""
+"""The transfer itself: lock both stores, copy everything, verify the copy and unlock the target.
+
+Both stores get the same lock, except that the source's has `leaving=True` and the target's has `leaving=False`. A "run" is one
+call of `move`. A later run takes over the locks of an interrupted run, and resumes its transfer.
+"""
 
 from __future__ import annotations
 
@@ -88,6 +92,7 @@ def move(source: str, target: str, tell: ProgressCallback = no_progress) -> Tran
     with open_endpoints(source, target) as (origin, destination):
         lock = _acquire_locks(origin, destination)
         if lock.done:  # already verified, and the target may be in use by now
+            # The run that completed the transfer may have been interrupted before it unlocked the target.
             if (leftover := destination.store.sealed()) is not None and leftover.id == lock.id:
                 destination.store.unseal(leftover)
             _copy_dead_workers(origin, destination)
@@ -95,16 +100,23 @@ def move(source: str, target: str, tell: ProgressCallback = no_progress) -> Tran
                 origin.location, destination.location, origin.states(), attempts=0, loaded=0, digest="", differences=[]
             )
         sent, loaded = _copy(origin, destination, lock, tell)
-        found = differences(
+        mismatches = differences(
             origin, destination, lock, sent, lambda jobs: tell(Stage(checking=True, jobs=jobs, total=sent.jobs))
         )
         check_lock_held(origin, lock)
-        if not found:
+        if not mismatches:
             origin.store.seal(replace(lock, done=True))  # refused if another run took over or abandoned it since the check
             destination.store.unseal(replace(lock, leaving=False))
             _copy_dead_workers(origin, destination)
         return TransferResult(
-            origin.location, destination.location, sent.states, sent.attempts, loaded, sent.digest, found, sent.keys
+            origin.location,
+            destination.location,
+            states=sent.states,
+            attempts=sent.attempts,
+            loaded=loaded,
+            digest=sent.digest,
+            differences=mismatches,
+            keys=sent.keys,
         )
 
 
@@ -149,7 +161,6 @@ def _acquire_locks(source: Endpoint, target: Endpoint) -> TransferLock:
     if lock is not None:
         last_run = int(lock.run[:4] or 0)  # `_run_id` puts the number first
         return _take_over(source, target, replace(lock, run=_run_id(last_run + 1)))
-    # The source's lock has `leaving=True`. The target gets the same lock with `leaving=False`.
     wanted = TransferLock(new_id(), source.location, target.location, source.store.vitals().now, leaving=True, run=_run_id(1))
     try:
         source.store.seal(wanted)
@@ -175,14 +186,16 @@ def _release_lock(endpoint: Endpoint, lock: TransferLock) -> None:
     store's reply.
     """
     with suppress(StoreError):  # the error to report is the one that stopped the transfer
-        if endpoint.store.sealed() == lock:  # otherwise unsealing would wait for the same transactions again
+        # Locking may have failed because open transactions did not end in time. `unseal` would wait for those transactions too,
+        # even if no lock is set.
+        if endpoint.store.sealed() == lock:
             endpoint.store.unseal(lock)
 
 
 def _take_over(source: Endpoint, target: Endpoint, lock: TransferLock) -> TransferLock:
     """Resume a transfer. From here on, only this run can complete it."""
     source.store.seal(lock)
-    if target.store.sealed() is None:
+    if target.store.sealed() is None:  # no earlier run has completed `_prepare`, which locks the target
         _prepare(source, target, lock)
         return lock
     arriving = replace(lock, leaving=False)
@@ -190,8 +203,8 @@ def _take_over(source: Endpoint, target: Endpoint, lock: TransferLock) -> Transf
     try:
         _recheck(source, target, lock)
     except RotaError:
-        found = source.store.sealed()
-        if found is not None and found.done:
+        current_lock = source.store.sealed()
+        if current_lock is not None and current_lock.done:
             target.store.unseal(arriving)  # a later run completed and unlocked the target just before this one locked it
         raise
     return lock
@@ -220,7 +233,8 @@ def _prepare(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
     try:
         _recheck(source, target, lock)
     except RotaError:
-        target.store.unseal(arriving)  # nothing was copied yet, except by a run that has taken over
+        # This run has copied no job yet. If another run has taken over the target's lock, `unseal` leaves that lock in place.
+        target.store.unseal(arriving)
         raise
 
 
@@ -233,15 +247,19 @@ def _recheck(source: Endpoint, target: Endpoint, lock: TransferLock) -> None:
 
 
 def _copy(source: Endpoint, target: Endpoint, lock: TransferLock, report: ProgressCallback) -> tuple[Checksum, int]:
-    """Copy schedules, missing jobs, limit state and series. Return the source's checksum and the number of jobs written.
+    """Copy schedules, missing jobs, lasting keys, limit state and series.
+
+    Returns the source's checksum, and the number of jobs that this run has written.
 
     Jobs are copied in id order, one transaction per page, so the missing jobs are those after the target's last id.
     """
-    newest = target.store.find(Filter(), 1)
-    last_copied_id = newest[0].id if newest else ""
+    newest_jobs = target.store.find(Filter(), 1)  # at most one job: the one with the highest id
+    last_copied_id = newest_jobs[0].id if newest_jobs else ""
     total = sum(source.states().values())
     sent, loaded = Checksum(), 0
-    for row in source.store.schedules()[1]:
+    # Schedules have two kinds of record. A row holds only the state. A stored schedule also holds the job to enqueue.
+    schedule_rows = source.store.schedules()[1]
+    for row in schedule_rows:
         sent.add_schedule(row)
     if sent.schedules:
         check_lock_held(source, lock)
@@ -275,7 +293,7 @@ def _load(target: Endpoint, lock: TransferLock, jobs: Sequence[ExportedJob]) -> 
         raise
     except StoreError as error:
         if target.store.sealed() is None:
-            raise  # no job is at fault
+            raise  # the target has lost its lock, so no job is at fault
         if len(jobs) == 1:
             raise StoreError(f"the job {jobs[0].job.id} cannot be written to {target.location}: {error}") from error
     return sum(_load(target, lock, [exported]) for exported in jobs)

@@ -35,6 +35,7 @@ class Checksum:
         self.jobs = 0
         self.attempts = 0
         self.keys = 0
+        """The number of lasting keys, which the caller counts. The keys are not part of the digest."""
         self.schedules: list[ScheduleRow] = []
         self._digest = 0
 
@@ -46,10 +47,12 @@ class Checksum:
         self.attempts += len(exported.attempts)
 
     def add_schedule(self, row: ScheduleRow) -> None:
+        """Add a schedule's row, which holds only its state."""
         self._update(_encode(row))
         self.schedules.append(row)
 
     def add_stored(self, schedules: Iterable[StoredSchedule]) -> None:
+        """Add stored schedules, each of which consists of its state and its job."""
         for schedule in schedules:
             self._update(_encode(schedule))
 
@@ -75,29 +78,29 @@ def differences(
     target_schedules = set(target.store.schedules()[1])  # the target may have more
     for row in target_schedules.intersection(sent.schedules):
         arrived.add_schedule(row)
-    lacking = []
+    missing_schedules = []
     for schedules in all_stored(source.store):
         copies = extended(target.store).stored_schedules([each.key for each in schedules])
         arrived.add_stored(copies)
-        lacking += [each.state for each in set(schedules).difference(copies)]
-    lacking += [row for row in sent.schedules if row not in target_schedules]
+        missing_schedules += [schedule.state for schedule in set(schedules).difference(copies)]
+    missing_schedules += [row for row in sent.schedules if row not in target_schedules]
     found = [
         f"the source has {sent.states[state]} jobs that are {state}, and the target {arrived.states[state]}"
         for state in State
         if sent.states[state] != arrived.states[state]
     ]
     if (sent.digest, sent.attempts) != (arrived.digest, arrived.attempts):
-        named = _job_differences(source, target)
-        named += [f"the target lacks the schedule {row.name} of {row.task}" for row in lacking]
-        found += named or ["the digests differ, but the jobs do not: something changed while they were read"]
-    elif (expected := _counts(source)) != _counts(target):
-        found.append(_count_mismatch(expected, sent))
-    copied = 0
+        details = _job_differences(source, target)
+        details += [f"the target lacks the schedule {row.name} of {row.task}" for row in missing_schedules]
+        found += details or ["the digests differ, but the jobs do not: something changed while they were read"]
+    elif (source_counts := _counts(source)) != _counts(target):
+        found.append(_count_mismatch(source_counts, sent))
+    copied_keys = 0
     for keys in lasting_keys.pages(extended(source.store)):
         in_target = extended(target.store).find_keys([key.name for key in keys])
-        copied += len(set(keys).intersection(in_target))
-    if copied != sent.keys:
-        found.append(f"the target has {copied} of the source's {sent.keys} lasting keys")
+        copied_keys += len(set(keys).intersection(in_target))
+    if copied_keys != sent.keys:
+        found.append(f"the target has {copied_keys} of the source's {sent.keys} lasting keys")
     return found + _other_differences(source, target, lock) + series_differences(source, target)
 
 
@@ -128,8 +131,8 @@ def _other_differences(source: Endpoint, target: Endpoint, lock: TransferLock) -
         lost = {each.name for each in page if str(copied.get((each.name, each.key))) != each.size}
         found += [f"the target lacks the size of a key of {name}" for name in sorted(lost)]
     # Loading the partitions again returns how many of them differed.
-    if lacking := sum(target.store.load_rooms(lock.id, partitions) for partitions in source.limit_states()):
-        found.append(f"{lacking} limit partitions had different timestamps in the target")
+    if differing := sum(target.store.load_rooms(lock.id, partitions) for partitions in source.limit_states()):
+        found.append(f"{differing} limit partitions had different timestamps in the target")
     return found
 
 
@@ -140,32 +143,33 @@ def _counts(endpoint: Endpoint) -> Counter[tuple[str, str, State]]:
 def _job_differences(source: Endpoint, target: Endpoint) -> list[str]:
     """Describe the first jobs that differ."""
     found: list[str] = []
-    for one, other in _pair_by_id(source, target):
-        if one == other:
+    for original, copy in _pair_by_id(source, target):
+        if original == copy:
             continue
         if len(found) == _MAX_LISTED:
             return [*found, "and more"]
-        found.append(_difference(one, other))
+        found.append(_difference(original, copy))
     return found
 
 
 def _pair_by_id(source: Endpoint, target: Endpoint) -> Iterator[tuple[ExportedJob | None, ExportedJob | None]]:
-    """Yield the jobs of both stores in pairs by id, with `None` for a missing job."""
-    expected, actual = (chain.from_iterable(endpoint.pages()) for endpoint in (source, target))
-    one, other = next(expected, None), next(actual, None)
-    while one is not None or other is not None:
-        if one is None or (other is not None and other.job.id < one.job.id):
-            yield None, other
-            other = next(actual, None)
-        elif other is None or one.job.id < other.job.id:
-            yield one, None
-            one = next(expected, None)
+    """Yield the jobs of both stores in pairs by id, the source's job first. A job that a store lacks is `None`."""
+    originals, copies = (chain.from_iterable(endpoint.pages()) for endpoint in (source, target))
+    original, copy = next(originals, None), next(copies, None)
+    while original is not None or copy is not None:
+        if original is None or (copy is not None and copy.job.id < original.job.id):
+            yield None, copy
+            copy = next(copies, None)
+        elif copy is None or original.job.id < copy.job.id:
+            yield original, None
+            original = next(originals, None)
         else:
-            yield one, other
-            one, other = next(expected, None), next(actual, None)
+            yield original, copy
+            original, copy = next(originals, None), next(copies, None)
 
 
 def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
+    """Describe how the target's job `other` differs from the source's job `one`."""
     if one is None:
         assert other is not None
         return f"the target has an extra job {other.job.id}"
@@ -173,7 +177,7 @@ def _difference(one: ExportedJob | None, other: ExportedJob | None) -> str:
         return f"the target lacks the job {one.job.id}"
     names = [name for name in one.job.__struct_fields__ if getattr(one.job, name) != getattr(other.job, name)]
     pairs = enumerate(zip_longest(one.attempts, other.attempts), start=1)
-    names += [f"attempt {number}" for number, (expected, actual) in pairs if expected != actual]
+    names += [f"attempt {number}" for number, (original, copy) in pairs if original != copy]
     parts = ("looks", "places", "links", "ticket", "start", "logs")
     names += [name for name in parts if getattr(one, name) != getattr(other, name)]
     return f"the job {one.job.id} differs in {', '.join(names)}"

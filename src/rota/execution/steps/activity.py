@@ -55,9 +55,9 @@ class Survey:
 
 
 class Activity:
-    """A branch is an asyncio task or a thread that has the job or its context, or that another branch waits for.
+    """Keeps track of a run's branches, and takes snapshots of them. The caller holds the run's lock.
 
-    The caller holds the run's lock.
+    A branch is an asyncio task or a thread that has the job or its context, or that another branch waits for.
     """
 
     def __init__(self, attempt: _Attempt, is_leftover: Callable[[Context], bool]) -> None:
@@ -72,7 +72,7 @@ class Activity:
         self.paused: set[object] = set()
         """The asyncio tasks and threads that are blocked in Rota."""
         self._entered: dict[object, list[object]] = {}
-        """By paused asyncio task, the context managers that the task is inside. `may_call` has them collected."""
+        """By paused asyncio task, what it has entered with `async with`. `may_call` asks the task's loop to fill this in."""
 
     def note_caller(self, flow: object) -> None:
         """Remember a branch that calls a step or a wait. Call this method from the branch itself.
@@ -110,7 +110,8 @@ class Activity:
         for task in (each for each in paused - self._entered.keys() if hasattr(each, "get_loop")):
             with suppress(RuntimeError):  # its loop is closed
                 cast(Any, task).get_loop().call_soon_threadsafe(self._note_entered, task, context=Context())
-        held = [each for entered in list(self._entered.values()) for each in entered]
+        # A paused asyncio task holds each semaphore or lock that it has entered with `async with`.
+        held = [manager for managers in list(self._entered.values()) for manager in managers]
         return self._walk(paused, sys._getframe(1), whole=False, held=held).close().busy_at is not None
 
     def _note_entered(self, task: object) -> None:
@@ -149,7 +150,7 @@ class _Walk:
         self._caller = caller
         self.survey = Survey()
         self.held: Collection[object] = ()
-        """The semaphores behind which a branch counts as idle."""
+        """The context managers that paused asyncio tasks hold. A branch that waits to acquire one of them counts as idle."""
         self._attempt = attempt
         self._package = (getattr(attempt.task.function, "__module__", None) or "").partition(".")[0]
         self._waiting = waiting
@@ -159,25 +160,25 @@ class _Walk:
 
     def visit(self, branch: object) -> None:
         """Add a branch to the snapshot, and then everything that the branch waits for, directly or indirectly."""
-        # Each entry has something to visit, and the frames of the branch that waits for it. `_line` reads those frames.
-        left: list[tuple[Any, Frames]] = [(branch, ())]
-        while left:
-            each, outer = left.pop()
-            if each in self._visited or _has_ended(each):
+        # Each entry has an asyncio task, thread, future or lock, and the frames of the branch that waits for it.
+        to_visit: list[tuple[Any, Frames]] = [(branch, ())]
+        while to_visit:
+            current, joiner_frames = to_visit.pop()
+            if current in self._visited or _has_ended(current):
                 continue
-            self._visited.add(each)
-            frames = self._frames(each)
+            self._visited.add(current)
+            frames = self._frames(current)
             awaited = None
             with suppress(*_MOVED_ON):
                 self._visited.update(blocking.relays(frames))
-                awaited = self._awaited(each, frames)
+                awaited = self._awaited(current, frames)
             if awaited is None:
-                self.survey.busy_at = self.survey.busy_at or self._line((*outer, *frames))
+                self.survey.busy_at = self.survey.busy_at or self._line((*joiner_frames, *frames))
             else:
-                self.survey.idle.add(each)
-                left += [(other, frames or outer) for other in awaited]
-                for other in awaited:
-                    self._joiners[other].append(each)
+                self.survey.idle.add(current)
+                to_visit += [(target, frames or joiner_frames) for target in awaited]
+                for target in awaited:
+                    self._joiners[target].append(current)
 
     def close(self) -> Survey:
         """Return the snapshot, and clear this object.
@@ -226,9 +227,11 @@ class _Walk:
         return reached
 
     def _has_job(self, work: object) -> bool:
+        """Return whether a thread or a pool's work item refers to the job or to the job's context."""
         return any(map(self._is_job, blocking.nearby(work)))
 
     def _is_job(self, value: Any) -> bool:
+        """Return whether the value is this attempt's `CurrentJob`, or a context that has it and belongs to no ended step."""
         job = entered(value) if type(value) is Context and not self._is_leftover(value) else value
         return type(job) is CurrentJob and attempt_of(job) is cast(object, self._attempt)
 
@@ -240,9 +243,9 @@ class _Walk:
             return ()
         frames = self._stack(each)
         # The task's thread may belong to the application, as in `drain`. Drop the frames outside the call of the task.
-        entries = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
-        if entries and each is self._attempt.thread_or_task:
-            return tuple(frames[entries[-1] :])
+        perform_at = [at for at, frame in enumerate(frames) if frame.f_globals.get("__name__") == "rota.execution.perform"]
+        if perform_at and each is self._attempt.thread_or_task:
+            return tuple(frames[perform_at[-1] :])
         return tuple(frames)
 
     def _awaited(self, each: Any, frames: Frames) -> list[Any] | None:
@@ -288,7 +291,7 @@ class _Walk:
 
     @cached_property
     def _queued(self) -> dict[object, Any]:
-        """By future, the pool that has no thread left for it."""
+        """By queued future, its pool. Only pools whose threads are all working are included."""
         working = set(filter(is_thread, self._executors.values()))
         pools = {blocking.pool_of(self._stack(thread)) for thread in working} - {None}
         full = [pool for pool in pools if len(working & pool._threads) >= pool._max_workers]

@@ -96,14 +96,17 @@ class StepAttempts:
                 run.fail(error)
 
     async def wait(self) -> bool:
-        """Wait until the next attempt is due. Return whether an earlier attempt has failed or had a conflict."""
+        """Wait until the next attempt is due. Return whether an earlier attempt has failed or had a conflict.
+
+        Raises `Suspend` if the job is suspended meanwhile, or if the next attempt needs new arguments and so a new run.
+        """
         last = None if self._options is None else self._last()
         if last is not None:
             await self._wait_until_due(last)
         if self._needs_new_inputs:
             await self._end_run(last)
-        # `number` is above 0 if this run has called the step's function before.
-        if self._call.number and not self._inputs.are_fresh():
+        calls_in_this_run = self._call.number
+        if calls_in_this_run and not self._inputs.are_fresh():
             log.warning(
                 "job %s (%s): the step %r is called again with the objects of its failed call: "
                 "make any object that a call consumes inside the step's function",
@@ -151,7 +154,9 @@ class StepAttempts:
             raise self._run.restored(last.error, self._call.step)
 
     async def failed(self, error: Exception, guard: ConflictGuard, resources: StepResources) -> bool:
-        """Record an attempt's error, and return whether another attempt follows.
+        """Handle an error of the step's function, and return whether the function is called again.
+
+        A conflict is repeated if possible. Otherwise, if the step's own retries apply, the failed attempt is recorded.
 
         Raises `Suspend` if there is a transaction around the step, because only leaving the task function rolls that back.
         """
@@ -164,7 +169,8 @@ class StepAttempts:
             return False
         must_roll_back, is_locked = await resources.after_error(self._inputs)
         timed_out, self._timed_out = self._timed_out, None
-        last = self._last() if timed_out else None  # the timer has recorded a timeout already
+        # After a timeout of a sync function, the timer has already recorded the failed attempt.
+        last = self._last() if timed_out else None
         if last is None:
             last = self._record(error, self._options)
         # With a transaction open around the step, the record of the failed attempt is written at the end of the run.
@@ -172,9 +178,11 @@ class StepAttempts:
             await run.io(call, self._journal.flush)
         # `until` is the time of the next attempt.
         is_last = last.until is None
-        if run.client.app.eager:  # the transaction may be that of the job's caller, which no replay rolls back
+        if run.client.app.eager:
+            # There is no retry inside a transaction. It may be that of the job's caller, which no replay rolls back.
             is_last |= must_roll_back
         elif timed_out or (not is_last and (must_roll_back or is_locked)):
+            # The run ends after a sync function's timeout. It also ends before a retry inside a transaction.
             raise self._suspension(last, rolls_back=must_roll_back)
         if is_last:
             call.failed_attempts = last.number
@@ -183,11 +191,14 @@ class StepAttempts:
         return True
 
     async def _repeat(self, error: Exception, resources: StepResources) -> bool:
-        """Return whether the attempt is repeated after this conflict."""
+        """Return whether the attempt is repeated after this conflict, and if so, count and log the repeat.
+
+        Raises `Suspend` instead if the repeat needs a new run and a transaction around the step must end first.
+        """
         run, call = self._run, self._call
         if call.halted or self._timed_out or run.attempt.is_stopped_by(error):
             return False
-        options = self._options or _with_task_defaults(StepOptions(None, None, None), run)
+        options = self._options or _with_task_defaults(StepOptions(max_attempts=None, policy=None, timeout=None), run)
         if not may_repeat(error, self._repeats, call.attempt or run.job.attempt, options.max_attempts, options.policy):
             return False
         must_roll_back, is_locked = await resources.after_error(self._inputs)
@@ -210,11 +221,14 @@ class StepAttempts:
         return True
 
     def _may_reuse_inputs(self, resources: StepResources, *, avoids_replay: bool = False) -> bool:
-        """Return whether the next call may get the same arguments, and the same per-job resources of the task."""
-        # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
+        """Return whether the next call may get the same arguments, and the same per-job resources of the task.
+
+        With `avoids_replay`, the inputs need only seem untouched. Otherwise they must be known to be fresh.
+        """
         if self._run.attempt.task.at_most_once:
+            # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
             return not self._inputs.are_used()
-        if resources.own.shared:
+        if resources.own.shared:  # the function has asked for a resource that was opened outside the step
             return False
         if avoids_replay:
             return self._inputs.seem_untouched()
@@ -296,12 +310,13 @@ class StepAttempts:
         job, step = self._run.job, self._call.step
         last = self._last()
         number = 1 if last is None else last.number + 1
-        saved = failed_try(error)
+        saved_error = failed_try(error)
         delay = None
         try:
             delay = next_delay(error, number, options.max_attempts, options.policy, random.random())  # noqa: S311  # for jitter
         except Exception:
             log.exception("the retry policy of the step %r of job %s failed, so the step is not retried", step, job.id)
+        # If the task runs at most once, an immediate retry would get the same argument objects as the failed call.
         if delay == 0 and self._run.attempt.task.at_most_once and self._inputs.are_used():
             delay = None
             self._journal.warn(
@@ -309,27 +324,28 @@ class StepAttempts:
                 "that runs at most once cannot make them again: make them inside the step's function"
             )
         until = None if delay is None else self._run.now() + delay
-        failure = Failure(failure_of(error).type, saved.message) if until else None
-        failed = FailedAttempt(
+        # If another attempt follows, the job reports `failure` meanwhile. Otherwise the task gets `saved_error`.
+        failure = Failure(failure_of(error).type, saved_error.message) if until else None
+        failed_attempt = FailedAttempt(
             number=number,
             max_attempts=options.max_attempts,
-            summary=saved.summary,
+            summary=saved_error.summary,
             until=until,
-            error=None if until else saved,
+            error=None if until else saved_error,
             tries=self._call.tries,
             failure=failure,
         )
         if failure is not None:
             self._run.retrying[step] = StepFailure(replace(failure, trace=failure_of(error).trace), is_new=True)
-        name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
-        self._journal.add_due(name, msgspec.json.encode(failed).decode())
+        stored_name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
+        self._journal.add_due(stored_name, msgspec.json.encode(failed_attempt).decode())
         if delay is not None:
             log.warning(
                 "job %s (%s): attempt %d of %d of the step %r failed, and it is retried in %s: %s",
-                job.id, job.task, number, options.max_attempts, step, format_seconds(delay / SECOND), saved.summary,
+                job.id, job.task, number, options.max_attempts, step, format_seconds(delay / SECOND), saved_error.summary,
                 exc_info=error,
             )  # fmt: skip
-        return failed
+        return failed_attempt
 
     def _suspension(self, last: FailedAttempt, *, rolls_back: bool = False) -> Suspend:
         left = (last.until or 0) - self._run.now()

@@ -73,7 +73,7 @@ class Branches:
         self._suspended: dict[Call, tuple[Raised, Micros]] = {}
         """The suspensions that end the run, each with the time at which it ends."""
         self._waiting: Container[object] | None = None
-        """The branches that were waiting when the job was suspended. Set only if `_holds_up` is true for the suspension."""
+        """The branches that were waiting when the job was suspended. Set only for a real wait, as `_holds_up` defines it."""
         self._peers: Container[object] = ()
         """The asyncio tasks that existed when the job was suspended."""
         self._raising: set[object] = set()
@@ -124,7 +124,8 @@ class Branches:
         parked = _Parked(suspend, self._run.now() + suspend.wait)
         was_concurrent = self._replay.is_concurrent
         with self._run.lock:
-            if last_arrival not in (None, self.last_arrival):
+            has_polled_too_early = last_arrival not in (None, self.last_arrival)
+            if has_polled_too_early:
                 return
             self._replay.leave(call)
             self._parked[call] = parked
@@ -162,7 +163,8 @@ class Branches:
     async def win(self, call: Call) -> None:
         """Block a finished wait until it is the next call to return.
 
-        If the run has ended for a reason such as an outage, raise that reason instead. A rival in the race may be missing then.
+        If the run has ended for a reason such as an outage, raise that reason instead. That reason may have removed another
+        call from the race, so this wait may not be the true winner.
         """
         await self._replay.quiet(call)
         if (halt := self._run.halt) is not None and not _holds_up(halt):
@@ -180,7 +182,8 @@ class Branches:
         function has ended.
         """
         with self._run.lock:
-            if self._is_ending and not (at_end or self._suspended):
+            is_abandoned = self._is_ending and not (at_end or self._suspended)
+            if is_abandoned:
                 return
             if not self._suspended:
                 self._run.suspension = suspend
@@ -189,7 +192,8 @@ class Branches:
                 for other, parked in self._parked.items():  # the task may cancel them now, but the job must wake for them
                     self._note(other, parked.suspend, parked.until)
                 self._wake_first()
-            if call not in self._suspended and not any(raised.error is suspend for raised, _ in self._suspended.values()):
+            is_noted = call in self._suspended or any(raised.error is suspend for raised, _ in self._suspended.values())
+            if not is_noted:
                 self._note(call, suspend, self._run.now() + suspend.wait)
 
     def propagate(self, call: Call, halt: Halt | Suspend) -> None:
@@ -203,18 +207,18 @@ class Branches:
 
     def last_halt(self) -> Halt | Suspend | None:
         """Return the exception that ends the run. A suspension lasts until the earliest wait is due."""
-        first = self._run.halt
-        if not isinstance(first, Suspend) or first.__cause__ is not None:
-            return first
+        halt = self._run.halt
+        if not isinstance(halt, Suspend) or halt.__cause__ is not None:
+            return halt
         if self._runs_again:
             return Suspend(0, "has a step that came too late for this run")
         if not self._replay.is_concurrent:
-            return first
+            return halt
         with self._run.lock:
-            waits = [(raised.error, until) for raised, until in self._suspended.values()]
-        timed = [until for each, until in waits if isinstance(each, Suspend) and not each.parked]
-        listens = any(isinstance(each, Suspend) and each.listens for each, _ in waits)
-        return Suspend(max(0, min(timed, default=0) - self._run.now()), str(first), parked=not timed, listens=listens)
+            suspensions = [(raised.error, until) for raised, until in self._suspended.values()]
+        timed = [until for each, until in suspensions if isinstance(each, Suspend) and not each.parked]
+        listens = any(isinstance(each, Suspend) and each.listens for each, _ in suspensions)
+        return Suspend(max(0, min(timed, default=0) - self._run.now()), str(halt), parked=not timed, listens=listens)
 
     def check_may_wait(self, call: Call, *, is_new: bool) -> None:
         """Raise the run's suspension again in code that must not begin this wait.
@@ -238,8 +242,11 @@ class Branches:
         """
         main = self._run.attempt.thread_or_task
         with self._run.lock:
-            has_seen = any(each.call.flow is call.flow or each.was_caught(call, main) for each, _ in self._suspended.values())
-            if _holds_up(halt) and not has_seen and self._is_sibling(call):
+            has_seen_suspension = any(
+                raised.call.flow is call.flow or raised.was_caught(call, main) for raised, _ in self._suspended.values()
+            )
+            if _holds_up(halt) and not has_seen_suspension and self._is_sibling(call):
+                # `was_begun` is also true if an earlier run has refused the step and called `expect` for it.
                 if not (call.was_begun or self._is_closed):
                     self._replay.expect(call)
                     self._runs_again = True
@@ -300,8 +307,8 @@ class Branches:
     def _linger(self) -> float | None:
         """Return how many more seconds the run waits for the calls that are not blocked, or `None` if it need not wait."""
         attempt = self._run.attempt
-        busy = next((call for call in self._calls if call not in self._blocked), None)
-        if busy is None or self._has_given_up or attempt.interrupted or attempt.ended is not None:
+        running = next((call for call in self._calls if call not in self._blocked), None)
+        if running is None or self._has_given_up or attempt.interrupted or attempt.ended is not None:
             return None
         deadline = self._run.latest_end(self._moved_at) or self._moved_at + _MAX_LINGER
         left = deadline - monotonic()
@@ -309,13 +316,13 @@ class Branches:
             return left
         self._has_given_up = True
         self._journal.warn(
-            f"the run ended without waiting for the step {busy.step!r}, which will run again: split it into shorter steps, or "
-            "give the task a longer timeout"
+            f"the run ended without waiting for the step {running.step!r}, which will run again: split it into shorter steps, "
+            "or give the task a longer timeout"
         )
         return None
 
     def _until_idle(self, now: float) -> float | None:
-        """Return the seconds after which to look at the branches again, or `None` if the job suspends."""
+        """Return the seconds after which to check the branches again, or `None` if the job suspends."""
         run, since = self._run, self._moved_at
         is_replayed = not self._replay.is_concurrent or self._replay.has_passed({call.scope for call in self._blocked})
         if not is_replayed:
@@ -345,7 +352,8 @@ class Branches:
                 return None
             self._delay_next_survey(survey)
             return pause if survey.loops else 0.0
-        # At a shutdown, record the stop. A suspension would make the busy branch sleep for as long as the waits.
+        # A branch is busy. At a shutdown, `check_not_stopped` sets `run.stopped`, which the waits then raise. Suspending the
+        # job instead would delay the busy branch's work until a wait is over.
         with suppress(Halt):
             run.check_not_stopped()
             if run.is_patient(since):
@@ -370,10 +378,12 @@ class Branches:
         waiting = {each.flow for each in (call, *self._parked)}
         stepping = {each.flow for each in self._calls if each not in self._blocked} - waiting
         survey = self._survey
+        # The last snapshot is reused only if this call is parked and the snapshot shows no busy branch.
         if survey is None or survey.busy_at is not None or call not in self._parked:
             survey = self._run.activity.survey(waiting | stepping, whole=True)
         self._peers = self._errors.peers()
         self._waiting = survey.idle - stepping
+        # There is no warning if the run ends on purpose despite busy branches: for `suspend=True`, or for a step's retry.
         if survey.busy_at is not None and not any(each.suspends or each.needs_new_run for each in (call, *self._parked)):
             if call in self._parked:
                 advice = (

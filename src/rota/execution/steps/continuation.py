@@ -31,17 +31,21 @@ class Continuations:
         self.signals: set[str] = set()
         """The steps whose signal or message the task has got."""
         self._unreceived: dict[str, tuple[str, str]] = {}
-        """By step, the stored names of the wait that has not returned, and of the wait that inherits its signal."""
+        """The waits whose value the task has not received, by step.
+
+        Each has two stored names: its own, and that of the wait which gets the value if the job continues as new.
+        """
 
     def next_step(self, message: str) -> str:
-        """Return the name of the step that receives the next message with this name."""
+        """Return the name of the step that receives the next message with the name `message`."""
         return message_step(message, self.received[message] + 1)
 
     @contextmanager
     def receiving(self, step: str, tries: int, first: str) -> Iterator[None]:
-        """Surround a wait for a signal or a message. A wait that loses a race may hold a value that the task never gets.
+        """Surround a wait for a signal or a message, and count the wait as unreceived until the task has its value.
 
-        `first` is the step that gets such a value if the job continues as new.
+        A wait that loses a race may hold a value that the task never gets. `first` is the step that gets such a value if the
+        job continues as new.
         """
         with self._run.lock:
             self._unreceived[step] = wait_name(step, tries), wait_name(first)
@@ -51,11 +55,11 @@ class Continuations:
             self._unreceived[step] = wait_name(step, tries + 1), wait_name(first)  # where a late signal goes
             raise
         self.signals.add(step)
-        if not self._run.has_ended:
+        if not self._run.has_ended:  # a value that comes after the task function has ended stays unreceived
             self._unreceived.pop(step, None)
 
     def unreturned(self) -> list[str]:
-        """Return the stored names of the waits that have begun, and have not returned."""
+        """Return the stored names of the waits that have begun, and whose value the task has not received."""
         with self._run.lock:
             return [wait for wait, _ in self._unreceived.values()]
 
@@ -72,12 +76,22 @@ class Continuations:
         raise Continue
 
     def prepare(self, streams: tuple[tuple[str, int], ...], mark: str | None) -> Continuation | None:
-        """Return the continuation, if the task has asked for one. Call this when no wait can take a message any more."""
+        """Return the continuation, if the task has asked for one. Call this when no wait can take a message any more.
+
+        `streams` and `mark` come from `Streams.continuation`.
+        """
         if self.args is None:
             return None
         version = self._run.attempt.task.version
         with self._run.lock:
-            marks = marks_of(list(self._journal.saved))
+            links_to_delete = marks_of(list(self._journal.saved))
             signals = tuple(self._unreceived.values())
         # `None` stands for the task's first version.
-        return Continuation(self.args, marks, signals, streams, mark, version if version > 1 else None)
+        return Continuation(
+            self.args,
+            names=links_to_delete,
+            signals=signals,
+            streams=streams,
+            mark=mark,
+            version=version if version > 1 else None,
+        )

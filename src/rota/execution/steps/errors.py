@@ -49,6 +49,7 @@ class Raised:
         """Whether the exception is stored in an asyncio task or in a pool's `Future` whose result was never retrieved."""
         if not self.call.in_thread:
             return bool(getattr(self.call.flow, "_log_traceback", False))  # asyncio's flag for an unretrieved exception
+        # If a pool was the last to catch the exception, no call of `Future.result` has raised it again.
         return next(self._passed_pool(), False)
 
     def _passed_pool(self) -> Iterator[bool]:
@@ -71,7 +72,9 @@ class Raised:
             return True
         if self.is_unread:
             return False
-        if self.call.in_thread and self.call.flow is not main:  # a pool's thread goes on to its next call in any case
+        if self.call.in_thread and self.call.flow is not main:
+            # A later call in the same thread shows a catch, unless a pool has caught the exception. A pool's thread goes on to
+            # its next work item even after an uncaught exception.
             return call.flow is self.call.flow and not any(self._passed_pool())
         return call.flow is self.call.flow or self.is_behind(call, main)
 
@@ -88,6 +91,7 @@ class _Error(Raised):
 
     @property
     def may_be_caught(self) -> bool:
+        """Whether the task has begun a step after it could have seen the error, which suggests a catch but is no proof."""
         return self.went_on or (self.is_read and not (self.is_unread or self.saved.cancelled))
 
 
@@ -126,7 +130,8 @@ class Errors:
         )
         with self._run.lock:
             self._open = [each for each in self._open if each.call is not call]
-            # A replay need not reach a step that was cancelled before it began, or that was cancelled together with its job.
+            # The error gets a place in the replay order, unless the step was cancelled before it began or the run is ending.
+            # A replay need not reach such a step.
             is_ordered = (call.was_begun or call.waits) and not self._run.attempt.interrupted and self._run.halt is None
             mark = self._replay.ended(call, saved) if is_ordered else None
             self._open.append(_Error(error, call, self.peers(), saved, mark))
@@ -162,7 +167,7 @@ class Errors:
                 outer = outer.outer
 
     def note(self, call: Call) -> bool:
-        """Queue the errors that the task has caught, now that this call begins.
+        """Note that a call begins: queue the errors that the task has evidently caught, and update the other open errors.
 
         Returns whether the journal must be written before the call goes on.
         """
@@ -180,7 +185,8 @@ class Errors:
                     went_on = each.is_behind(call, main)
                     # Calling the same step again shows that the error was caught. For a gather or a wait, it is enough that the
                     # task went on, because a manual retry would repeat the wait unless its error is saved permanently.
-                    if each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits):
+                    is_caught = each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits)
+                    if is_caught:
                         self._save(each)
                         must_flush = True
                         continue
@@ -204,6 +210,7 @@ class Errors:
             # If none of these errors has reached the store, there is nothing to forget.
             if unwritten.keys() >= set(marks):
                 return False
+            # If the task went on after one of these errors, later replays are strict: a skipped step fails the job.
             self._journal.mark("", Mark(forgotten=marks, strict=any(each.went_on for each in uncaught)))
         return True
 
@@ -214,7 +221,8 @@ class Errors:
                 if advice := self.why_final(member):
                     return advice
         chain = list(causes(error)) if isinstance(error, Exception) else []
-        for call in (each.call for each in self._open if any(each.error is cause for cause in chain)):
+        raising_calls = (each.call for each in self._open if any(each.error is cause for cause in chain))
+        for call in raising_calls:
             if call.failed_attempts:
                 return f"the step {call.step!r} gave up after attempt {call.failed_attempts:,}"
         step = next((each.call.step for each in self._caught if each.error is error), None)
@@ -250,11 +258,13 @@ class Errors:
                 error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         self._open.remove(error)
         self._caught.append(error)
+        # A manual retry drops the timeout of a wait for a signal, unless the wait has a mark that the timeout was caught. For
+        # the first try, the saved error has the name of that mark. A later try needs an entry of its own.
         wait = wait_name(error.call.step, error.call.tries)
         if error.call.tries and wait in self._journal.saved:
             caught_mark = wait_mark(wait, ERROR)
             if caught_mark not in self._journal.saved:
-                self._journal.add(caught_mark, "null")  # without it, a manual retry drops the timeout
+                self._journal.add(caught_mark, "null")
         self._journal.add(error.call.ended, encode_error(error.saved).decode())
 
 

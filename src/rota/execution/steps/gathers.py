@@ -2,6 +2,9 @@
 
 The gathering job has one link to each gathered job. A link's `parent` is the id of the gathered job, `n` is its number in the
 gather, and `outcome` is `None` until it has finished.
+
+In this module, `name` is the gather's step name. A `Call` is the task's call of `gather` itself, whereas `calls` has the
+arguments of each gathered job.
 """
 
 from __future__ import annotations
@@ -97,6 +100,7 @@ class Gathers:
         children = children_of(gather.task, run.client)
         deadline = self._waits.deadline(gather.timeout)
         # With `fail_fast` or a timeout, a gather may end before all its jobs have finished, so it saves a wait with a deadline.
+        # Such a gather "listens" for wake-ups, like a wait for a signal.
         listens = fail_fast or gather.timeout is not None
         if listens:
             deadline = self._waits.begin(call, stored_name(name, GATHER), deadline)
@@ -145,11 +149,12 @@ class Gathers:
 
     def _advice(self, name: str, failed: Link) -> str:
         """Return advice to append to the error if a plain retry would not repeat the failed job, or else an empty string."""
-        # Reads at most one link of a name, to test whether such a link exists.
-        links = partial(self._run.reader().links, self._run.job.id, 1)
-        if not is_missing(failed) and links(name + AT_MOST_ONCE):
+        # The gather has the mark `AT_MOST_ONCE` if its jobs run at most once. It has the mark `LEADS_TO_ONCE` if such a job is
+        # further down, and a retry then repeats the gathered jobs only while they are stored. A mark is a link of the job.
+        find_mark = partial(self._run.reader().links, self._run.job.id, 1)
+        if not is_missing(failed) and find_mark(name + AT_MOST_ONCE):
             return f" (they run at most once, so retry them yourself first; to enqueue all anew, {retry_from(name)})"
-        if is_missing(failed) or (links(name + LEADS_TO_ONCE) and not self._run.client.stored_rows([failed.parent or ""])):
+        if is_missing(failed) or (find_mark(name + LEADS_TO_ONCE) and not self._run.client.stored_rows([failed.parent or ""])):
             return f" (check what it did, and {retry_from(name)})"
         return ""
 
@@ -158,10 +163,10 @@ class Gathers:
         with children.created(calls) as (jobs, values):
             if children.at_most_once:
                 self._journal.add(stored_name(call.step, ONCE), "null")
-            names = [f"task {children.task}", *(_FIELD + field for field in children.fields(jobs))]
+            name_keys = [f"task {children.task}", *(_FIELD + field for field in children.fields(jobs))]
             # Older workers accept only numbers as values here, so the names of the task and its fields are keys with the value
             # 0. The other keys are digests of the calls, each with the call's position.
-            saved = {"jobs": len(jobs)} | dict.fromkeys(names, 0) | call_keys(values)
+            saved = {"jobs": len(jobs)} | dict.fromkeys(name_keys, 0) | call_keys(values)
             self._replay.add(call, call.step, msgspec.json.encode(saved).decode(), jobs)
             self._journal.flush()
             if suspend := self._journal.refused.get(call.step):
@@ -196,7 +201,7 @@ class Gathers:
             raise self._until_finished(f"waits for {jobs}")
         failed = self._first_failed(call.step) if fail_fast and counts.failed else None
         if failed is None:
-            self._waits.listen_until(deadline, f"waits for {jobs}")
+            self._waits.listen_until(deadline, f"waits for {jobs}")  # raises `Suspend` unless the deadline has passed
             call.over_at = deadline
         call.unsuccessful = [each for each in self._final_links(call.step) if each.outcome is not State.SUCCEEDED]
         if unfinished := [each.parent or "" for each in call.unsuccessful if each.outcome is None]:
@@ -226,10 +231,11 @@ class Gathers:
     def _replace_missing(self, name: str, children: Children, calls: list[tuple[Link, Sequence[Any]]]) -> int:
         """Enqueue a new job for each call whose job a manual retry found pruned or deleted. Return the number of new jobs.
 
-        Nothing is known of what those jobs did, so a call is not repeated if it could lead to a job that runs at most once.
+        Here `calls` pairs each job's link with its arguments. Nothing is known of what the missing jobs did, so a call is not
+        repeated if it could lead to a job that runs at most once.
         """
         run, client = self._run, self._run.client
-        missing = {link.n: call for link, call in calls if is_missing(link)}
+        missing = {link.n: arguments for link, arguments in calls if is_missing(link)}
         if run.rehearsed is not None:
             return len(missing)
         if (
@@ -247,10 +253,11 @@ class Gathers:
 
     def _match(self, name: str, children: Children, calls: Iterable[Sequence[Any]], links: list[Link]) -> list[int]:
         """Return the index of each call's job. Fail the job unless these are the calls that an earlier run enqueued."""
-        keys = self._journal.fields(name, "jobs", "gather")
+        # This reads what `_enqueue` has saved. Once the other keys are removed, only the digests of the calls are left.
+        keys = self._journal.fields(name, required="jobs", kind="gather")
         count = keys.pop("jobs")
         values = children.values(calls)
-        fields = _pop_field_names(keys)
+        saved_field_names = _pop_field_names(keys)
         advice = "compute the calls in a step, so that every run has the same"
         if not keys:  # older Rota versions saved only the number of jobs
             match = Match(list(range(len(values)))) if len(values) <= count else None
@@ -261,14 +268,15 @@ class Gathers:
             # since the gather was saved, and `find_equal`.
             match = match_calls(keys, values, machine_now())
             if match is None or match.changed:
-                known = children.values_without_new_defaults(calls, fields)
-                if known is not None:
-                    match = match_calls(keys, known, machine_now()) or match
+                older_values = children.values_without_new_defaults(calls, saved_field_names)
+                if older_values is not None:
+                    match = match_calls(keys, older_values, machine_now()) or match
             if match is None or match.changed:
                 positions = children.find_equal(calls, links)
                 if positions is not None:
                     match = Match(positions)
-        # Fewer calls than jobs are accepted if the task keeps no results. A call may be missing because its job did its work.
+        # Fewer calls than jobs are accepted if the gathered task keeps no results. A later run may leave a call out because
+        # the call's job has already done its work.
         if match is None or (len(values) < count and children.keeps_result is not False):
             problem = f"the step {name!r} enqueued {count:,} calls, and this run passes {len(values):,} that are not the same"
             self._run.abandon(mismatch(problem, f"{advice}, and {retry_from(name)}"))

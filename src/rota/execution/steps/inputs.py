@@ -22,7 +22,7 @@ _IMMUTABLE = (NoneType, bool, int, float, str, bytes, Decimal, UUID, date, datet
 _CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
 _MAX_DEPTH = 20
-"""`_MAX_VALUES` and `_MAX_DEPTH` are below the bounds at which a digest leaves an argument out."""
+"""`_MAX_VALUES` and `_MAX_DEPTH` are below the bounds of `StepArguments`, whose digest ignores a larger argument."""
 
 
 class StepInputs:
@@ -67,7 +67,7 @@ class StepInputs:
         return _are_plain([*self._args, *self._kwargs.values()]) and not self._have_changed()
 
     def are_used(self) -> bool:
-        """Return whether the function has changed an argument, taken from a container, or had an iterator such as a file."""
+        """Return whether the function has changed an argument, shrunk a container, or had an iterator such as a file."""
         if self._have_changed() or any(len(container) < length for container, length in self._lengths):
             return True
         return any(map(_is_consumable, self._reachable()))

@@ -107,7 +107,7 @@ class Journal:
         return None
 
     def fields(self, name: str, required: str, kind: str) -> dict[str, int]:
-        """Return the saved fields of a wait. Fail the job if the field `required` is missing.
+        """Return the fields of the wait with this stored name. Fail the job if the field `required` is missing.
 
         `kind` is the word for the wait in the error message.
         """
@@ -159,14 +159,16 @@ class Journal:
                 self._last_due = self._written + len(self._queue)
 
     def warn(self, message: str) -> None:
-        """Log that the run departs from the saved steps, and queue that for the job's page."""
+        """Log a warning, and queue it for the job's page unless the job already has it. A rehearsal only collects it."""
         if self._run.rehearsed is not None:
             self._run.rehearsed.warnings.append(message)
             return
         text = msgspec.json.encode({"message": message}).decode()
         log.warning("job %s (%s): %s", self._run.job.id, self._run.job.task, message)
         with self._run.lock:
-            if not any(each == text for name, each in self.saved.items() if _tag(name) == SKIPPED):
+            # All warnings have the tag `SKIPPED`, whatever they are about.
+            is_known = any(each == text for name, each in self.saved.items() if _tag(name) == SKIPPED)
+            if not is_known:
                 self.add_numbered("", SKIPPED, text)
                 self._last_warning = self._written + len(self._queue)
 
@@ -181,10 +183,12 @@ class Journal:
         Among concurrent steps, a mark records that the wait has ended. Otherwise the evidence is a later saved step.
         """
         step, tag = split_name(name)
-        # `seconds` is set once steps have run concurrently.
-        if self.replay_state.seconds is not None and name not in self.replay_state.unordered:
+        # `seconds` is set once steps have run concurrently. `unordered` has the entries that were saved before that.
+        is_concurrent = self.replay_state.seconds is not None and name not in self.replay_state.unordered
+        if is_concurrent:
             mark_names = (stored_name(step, SEEN, number) for number in count())
             marks = takewhile(lambda each: each in self.saved, mark_names)
+            # Each timeout of a signal uses up a try, so the number of earlier timeouts is the number of this wait's try.
             timeouts = timeouts_before(name) if tag == SIGNAL else 0
             return any(read_mark(self.saved[each]).tries >= timeouts for each in marks)
         return self.last_progress() not in (None, name)
@@ -251,13 +255,14 @@ class Journal:
         def append(store: JournalStore, known: list[Link]) -> Appended:
             return store.append_step(*run.claim, known, *entry, run.client.app.now())
 
-        # Raising makes `persist` retry. Only a gather whose jobs a full store keeps refusing is dropped instead.
         def write() -> bool:
+            """Append the entry, or raise so that `persist` retries. Drop a gather whose jobs a full store keeps refusing."""
             try:
                 return run.read_set.write(run.read_set.step(entry.name), append)
             except StoreUnavailable as error:
+                is_refused_gather = error._out_of_memory and entry.children
                 # A job that runs at most once cannot be suspended for an outage, so it waits.
-                if not (error._out_of_memory and entry.children) or run.attempt.task.at_most_once:
+                if not is_refused_gather or run.attempt.task.at_most_once:
                     raise
                 if (delay := note_refusal(run.client, monotonic())) is None:
                     raise

@@ -94,7 +94,11 @@ class Enclosing:
         self._is_wrapped = task.hooks.has_before and any(each.may_roll_back for each in task.hooks.before_hooks(task.name))
 
     def saved(self, step: str, used: list[Openable], maybe_used: list[Openable], *, in_block: bool) -> None:
-        """Note a new step, and the resources in whose open transactions it is not saved."""
+        """Note a new step that is saved outside the transactions of these resources, and warn that its writes may be lost.
+
+        The resources that the step has `used` cause a warning at once. Those that it has `maybe_used` cause a warning only if
+        they close with an error.
+        """
         self.has_new_step = True
         task = self.run.attempt.task
         if self.run.client.app.eager:  # eager mode runs a job only once
@@ -132,8 +136,13 @@ class Enclosing:
             )
 
     def rolled_back(self, *, contexts: bool) -> None:
-        """Note that the resources have closed with an error. With `contexts`, the `wrap_jobs` contexts have closed instead."""
-        for what in [each for each in self._at_risk if (each == _CONTEXT) == contexts]:
+        """Warn of the saved steps whose writes may be lost, because the resources around them have closed with an error.
+
+        With `contexts`, it is the `wrap_jobs` contexts that have closed, and not the resources.
+        """
+        # The key `_CONTEXT` stands for all the contexts. Every other key is a resource.
+        closed = [each for each in self._at_risk if (each == _CONTEXT) == contexts]
+        for what in closed:
             steps = self._at_risk.pop(what)
             names = ", ".join(map(repr, steps[:_MAX_NAMES]))
             if len(steps) > _MAX_NAMES:
@@ -152,8 +161,9 @@ class Enclosing:
         for resource, (value, *_) in (scope.enclosing() | scope.resources()).items():
             if resource in self._warned or self.run.client.app.eager:
                 continue
-            now = await _activity(value, call)
-            if now is Activity.WRITTEN or (now is Activity.OPEN and is_on_sqlite(value)):
+            activity = await _activity(value, call)
+            # On SQLite, an open transaction may hold the write lock even if Rota has seen no write.
+            if activity is Activity.WRITTEN or (activity is Activity.OPEN and is_on_sqlite(value)):
                 self._warned.add(resource)
                 self._warn(
                     f"the job waits in {call.step!r} while the resource {resource.name} has writes of no finished step. The "
@@ -203,21 +213,24 @@ class StepResources:
         joined_resource, _step = self._enclosing.joined or (None, None)
         for resource, (value, *_) in self.own.enclosing().items():
             before = self._before.get(resource)
-            now = await _activity(value, self._call)
+            after = await _activity(value, self._call)
             # `Activity.NONE` means that no transaction is open. `None` means that the resource's state is unknown.
-            if now is Activity.NONE:
+            if after is Activity.NONE:
                 continue
             is_given = resource in self.own.shared or any(each is value for each in inputs.objects())
-            has_written = before is not None and now is not None and now.value > before.value
-            is_used = has_written or (is_given and (now is not None or hasattr(value, "commit")))
+            # The values of `Activity` rise from `NONE` through `OPEN` to `WRITTEN`.
+            has_written = before is not None and after is not None and after.value > before.value
+            is_used = has_written or (is_given and (after is not None or hasattr(value, "commit")))
             if is_used:
                 self._used.append(resource)
-            elif is_given or now is Activity.WRITTEN:
+            elif is_given or after is Activity.WRITTEN:
                 self._maybe_used.append(resource)
-            if now is not None and self._followed is None:
+            if after is not None and self._followed is None:
                 # While the resource holds the write lock of the store's SQLite file, no other connection can save the step.
-                has_lock = now is Activity.OPEN and is_on_sqlite(value)
-                if (is_used or has_lock or resource is joined_resource) and self._scope.follow(value):
+                has_lock = after is Activity.OPEN and is_on_sqlite(value)
+                must_join = is_used or has_lock or resource is joined_resource
+                # `follow` has the step saved in the resource's transaction. It returns false if it cannot choose that one.
+                if must_join and self._scope.follow(value):
                     self._followed = resource
 
     async def after_error(self, inputs: StepInputs) -> tuple[bool, bool]:
@@ -226,7 +239,7 @@ class StepResources:
         `must_roll_back` says that a transaction around the step may hold writes of the failed call. `is_locked` says that a
         transaction is open around the step, so that Rota's own connection may be unable to write.
         """
-        await self.before_save(inputs)
+        await self.before_save(inputs)  # sets `_used` and `_followed`, and saves nothing
         activities = [await _activity(each.value, self._call) for each in self.own.enclosing().values()]
         must_roll_back = self._scope.in_block or bool(self._used) or Activity.WRITTEN in activities
         is_locked = self._followed is not None
@@ -234,7 +247,8 @@ class StepResources:
 
     def after_save(self) -> None:
         enclosing, step = self._enclosing, self._call.step
-        # `safe` is the resource whose transaction holds the step itself, so that its writes need no warning.
+        # `safe` is the resource whose transaction holds the step itself, so that its writes need no warning. There is
+        # none if the transaction is in another database than the store, which `is_elsewhere` says.
         safe = None if self._scope.is_elsewhere else self._followed
         if safe is not None and step in enclosing.journal.joined:
             enclosing.saved_in(safe, step, is_wanted=safe in self._used or self._scope.in_block)

@@ -1,4 +1,7 @@
-"""The waits that lose a race of asyncio tasks: those that the task cancels, and those that it leaves running."""
+"""The waits that lose a race of asyncio tasks: those that the task cancels, and those that it leaves running.
+
+A wait is "forsaken" if it has lost a race and was left running, and nothing awaits the message that it would take.
+"""
 
 from __future__ import annotations
 
@@ -28,15 +31,19 @@ class Losers:
         self._is_cancelled: dict[str, bool] = {}
         """By stored name, whether the task cancelled the last call of a wait while the run went on."""
         self._watched: set[Call] = set()
-        """The waits for messages that are the only code of their asyncio task.
+        """The waits that can become forsaken: those for a message whose asyncio task runs nothing but `areceive_next`.
 
-        Only code that awaits such a task can get the message.
+        Only code that awaits such an asyncio task can get the message.
         """
         self._overtaken: set[Call] = set()
         """The watched waits that were being awaited when another call ended, and so may have lost a race."""
 
     async def make_way(self, step: str, *, blocking: bool) -> None:
-        """Return when no earlier wait of this step is in progress. A cancelled one ends in the next turn of its loop."""
+        """Return when no earlier wait of this step is in progress, or fail the job.
+
+        Only an async call can wait for the earlier wait, and only if that wait's asyncio task is being cancelled. A cancelled
+        wait ends in the next turn of its loop.
+        """
         if (earlier := self._waits.get(step)) is None:
             return
         if blocking or earlier.in_thread or not earlier.flow.cancelling():  # type: ignore[attr-defined]
@@ -66,6 +73,7 @@ class Losers:
                 self._watched.discard(call)
                 self._overtaken.discard(call)
                 call.is_forsaken = lambda: False
+            # The call that has ended may have won a race against each watched wait that is being awaited now.
             self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
 
     def mark_cancelled(self) -> None:
@@ -78,10 +86,10 @@ class Losers:
             if not isinstance(self._run.halt, Suspend):
                 return
             for wait, is_cancelled in self._is_cancelled.items():
-                marks = next(number for number in count() if cancel_mark(wait, number) not in saved)
-                is_marked_cancelled = marks % 2 == 1  # the marks alternate between "cancelled" and "called again"
+                mark_count = next(number for number in count() if cancel_mark(wait, number) not in saved)
+                is_marked_cancelled = mark_count % 2 == 1  # the marks alternate between "cancelled" and "called again"
                 if wait in saved and is_marked_cancelled != is_cancelled:
-                    self._journal.add_due(cancel_mark(wait, marks), "{}")
+                    self._journal.add_due(cancel_mark(wait, mark_count), "{}")
 
     def warn_if_forsaken(self, call: Call) -> None:
         """Warn if a wait has taken a message that nothing awaits. Call this when a wait returns a new outcome."""

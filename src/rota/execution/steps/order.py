@@ -27,7 +27,10 @@ _REPLAY_PAUSE = 0.025
 _PAUSE = 0.002
 """Like `_REPLAY_PAUSE`, for a new outcome. It is shorter because new steps rarely end at the same moment."""
 _HOLD, _HOLD_POLL = 1.0, 0.005
-"""A waiter whose outcome nothing awaits is held for `_HOLD` seconds after the last step, and polls every `_HOLD_POLL`."""
+"""A waiter whose outcome nothing awaits is held while a step's function runs, and for `_HOLD` seconds after the last step.
+
+Such a waiter polls every `_HOLD_POLL` seconds.
+"""
 _MAX_YIELDS = 100
 """The most times that a waiter yields to the job's other coroutines.
 
@@ -78,6 +81,7 @@ class Order:
         self._expected: set[str] = set()
         """The events that must pass before any later event can."""
         self._saved = set(events)
+        """The events that come from earlier runs."""
         self._saved_left = 0
         """How many of the expected events come from earlier runs."""
         self._skipped = {event for event in events if split_name(event)[0] in skipped}
@@ -124,7 +128,8 @@ class Order:
     def arrive(self, flow: object, event: str | None) -> None:
         """Note that an asyncio task or a thread has called a step. If the step has an event, it will wait for its turn."""
         recipient = self._recipient
-        # A recipient that calls its next step has acted on its outcome, so the next outcome need not wait as long.
+        # A recipient that calls its next step has acted on its outcome, so the next outcome need not wait as long. This
+        # applies only to a thread without an event loop. On a loop, `_handover` checks the loop's callbacks.
         if recipient is not None and recipient.flow is flow and recipient.loop is None:
             recipient.until = min(recipient.until, monotonic() + (0 if self._has_acted else _PAUSE))
         if event is not None:
@@ -137,13 +142,13 @@ class Order:
 
         Returns the first of those saved events, if there is one.
         """
-        saved = ((at, each) for at, each in self._heap if each in self._expected and each in self._saved)
-        position, before = min(saved) if self._saved_left else ((math.inf, math.inf), None)
+        expected_saved = ((at, each) for at, each in self._heap if each in self._expected and each in self._saved)
+        position, first_saved = min(expected_saved) if self._saved_left else ((math.inf, math.inf), None)
         self._positions[event] = just_before(position, next(self._numbers))
         self._saved.discard(event)
         self._expect(event)
         self._present.add(event)
-        return before
+        return first_saved
 
     def passed(self, event: str) -> None:
         """Remove an event from the order, because its call has ended or because the event needs no turn."""
@@ -187,7 +192,7 @@ class Order:
         if waiter is not self._next():
             return _HOLD_POLL if waiter.is_forsaken() else _POLL
         if (pause := self._handover(waiter)) is None:
-            self._has_acted = True
+            self._has_acted = True  # the recipient of the previous outcome has had its time to act
         return pause
 
     def hand_to(self, flow: object, *, replayed: bool) -> None:
@@ -205,6 +210,8 @@ class Order:
 
     def _next(self) -> Waiter | None:
         """Return the waiter that may proceed next, if any."""
+        # After the last saved outcome, one waiter for `Goal.REPLAYED` waits until the task has acted on that outcome. `wake`
+        # then releases the other waiters for that goal.
         if self.is_replayed and not self._has_acted and self._waiters[Goal.REPLAYED]:
             return next(iter(self._waiters[Goal.REPLAYED].values()))
         if (head := self.head()) is not None:
@@ -235,7 +242,9 @@ class Order:
         if is_thread(recipient.flow) and not recipient.flow.is_alive():
             recipient.until = min(recipient.until, monotonic() + _PAUSE)
         left = recipient.until - monotonic()
-        return None if left <= 0 or recipient.flow is waiter.flow else min(left, _PAUSE)
+        # If the recipient is itself the waiter, it has acted already.
+        has_acted = left <= 0 or recipient.flow is waiter.flow
+        return None if has_acted else min(left, _PAUSE)
 
     def _restore(self, event: str) -> None:
         """Expect this event again. If it was skipped, expect all the skipped events again."""

@@ -66,7 +66,7 @@ class ReadSet:
             self._known.update(links)
 
     def add_joined(self, name: str) -> None:
-        """Note a step that was written in a transaction, after `holds(joining=True)`."""
+        """Note a step that was written in a transaction. Call `holds(joining=True)` before the write."""
         with self._lock:
             self._joined.add(self.step(name))
 
@@ -99,6 +99,7 @@ class ReadSet:
     def holds(self, *, joining: bool = False) -> bool:
         """Ask the store whether it still has the read set. `joining` means that a step is about to join a transaction."""
         known = self.known()
+        # If `_keeps_joined` returns false, `is_lost` is already set.
         if self._keeps_joined(joining=joining) and not has_links(self._store().links, known):
             self.is_lost = True
         return not self.is_lost

@@ -55,6 +55,7 @@ class Rehearsal:
         for scope, events in state.events.items():
             step, _tag = split_name(scope)
             is_outermost = scope != TOP and state.inside.get(scope, TOP) == TOP
+            # A step is unfinished if it has neither a saved error nor a saved value.
             if events and is_outermost and scope not in state.errors and self._journal.value(step) is None:
                 return step
         return None
@@ -68,9 +69,10 @@ class Rehearsal:
 
     def note_type(self, step: str, message: str | None, kind: object) -> None:
         """Note the type for which the task waits, so that unread signals and messages can be checked against that type."""
-        asked = self.unread.signals[step] = kind, wait_name(step, self._errors.tries[step])
+        type_and_wait = kind, wait_name(step, self._errors.tries[step])
+        self.unread.signals[step] = type_and_wait
         if message is not None:
-            self.unread.messages[message] = asked
+            self.unread.messages[message] = type_and_wait
 
     async def hold_new_step(self, call: Call) -> NoReturn:
         """Block a step that has no saved outcome, without calling its function, and then end the rehearsal."""
@@ -81,7 +83,10 @@ class Rehearsal:
         await self._hold(call, f"began the new step {call.step!r}")
 
     async def look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Check a wait against what is saved. Return its outcome if an earlier run got that far. Otherwise end the run."""
+        """Check a wait against what is saved, by polling it once with `look`.
+
+        If an earlier run went on after the wait, return or raise the wait's outcome. Otherwise end the run.
+        """
         if stored in self._journal.saved:
             went_on = self._went_on_after(stored)
             try:
@@ -101,6 +106,7 @@ class Rehearsal:
         """Like `Journal.went_on_after`, but a caught error after the wait counts too, although it is not progress."""
         state = self._journal.replay_state
         if stored in state.unordered:
+            # Any later event shows that the task went on, and caught errors are among the events.
             position = state.events[TOP].get(stored)
             if position and position < max(state.events[TOP].values()):
                 return True
@@ -118,7 +124,10 @@ class Rehearsal:
 
     @contextmanager
     def withholding(self, reserved: AbstractContextManager[Call], *, waits: bool) -> Iterator[Call]:
-        """Withhold the last saved outcome from the task: the code after it may never have run."""
+        """Surround a call. If its outcome is the last saved one, end the rehearsal instead of giving the task that outcome.
+
+        The task's code after the last saved outcome may never have run, so a rehearsal must not run it.
+        """
         with reserved as call:
             if waits:
                 self._checking.add(call)
@@ -128,7 +137,8 @@ class Rehearsal:
                 finally:
                     self._checking.discard(call)
             except Exception:
-                if call.has_arrived and self._errors.stored(call) is not None:
+                has_saved_error = call.has_arrived and self._errors.stored(call) is not None
+                if has_saved_error:
                     self._suspend_if_complete()
                 raise
             self._suspend_if_complete()

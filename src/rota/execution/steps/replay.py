@@ -50,11 +50,13 @@ class Replay:
         self._began_at = 0.0
         """How many seconds the run had lasted when the latest step was called."""
         self._retried_at: Position = (-1,)
-        """The latest position at which an error was forgotten, among the steps that this run has called again.
+        """The latest position at which an earlier run forgot the error of a step that this run has called again.
 
-        A new step may overtake the events before this position. `(-1,)` comes before every position.
+        A run that fails "forgets" its uncaught errors, so that their steps are retried. A new step may overtake the events
+        before this position. `(-1,)` comes before every position.
         """
         self._shortened_timeout: float | None = None
+        """Replaces `timeout` once the run has given up waiting for a saved step. It shrinks each time that happens."""
         self._warned = False
 
     @property
@@ -89,10 +91,12 @@ class Replay:
                 replay_state.inside[call.ended] = call.scope
                 self._journal.mark("", Mark(inside={call.ended: call.scope}))
             has_error = call.ended in replay_state.errors
-            # A call takes the turn of its try's saved end. Without such an event, a step takes the turn of its saved value.
+            # If an earlier run has recorded the end of this try, the call takes the turn of that `ended` event. Otherwise a
+            # step with a saved value takes the turn of that value.
             if order.has(call.ended):
                 call.event = call.ended
                 if not (has_error or call.waits):
+                    # `retried_at` has this try only if its error was forgotten.
                     self._retried_at = max(self._retried_at, replay_state.retried_at.get(call.ended, (-1,)))
             elif stored is not None and order.has(stored) and not (call.waits or has_error):
                 call.event = stored
@@ -106,8 +110,10 @@ class Replay:
             if call.waits and stored is not None:
                 order.passed(stored)
             call.before = order.head()
+            # An error that was saved without any record of the order gets no turn. An older Rota version saved errors later
+            # than they were raised.
             if has_error and call.ended in replay_state.unordered and replay_state.seconds is None:
-                self.leave(call)  # an older Rota version saved the error later than it was raised
+                self.leave(call)
 
     async def before_new(self, call: Call) -> None:
         """Wait until a step without a saved outcome may begin.
@@ -122,8 +128,9 @@ class Replay:
             # A step that follows a retried step may begin early. Its branch may hold a thread or a semaphore that the saved
             # steps need. In the earlier run, the branch released that when the try failed.
             follows_retry = order.is_before(order.head(), self._retried_at)
-        was_overtaken = began(call.step, call.tries) in self._journal.replay_state.overtaken
-        if not follows_retry or was_overtaken or call.flow is self._run.attempt.thread_or_task:
+        # If this step had already begun in the run that failed, it does not follow the retried step.
+        began_in_failed_run = began(call.step, call.tries) in self._journal.replay_state.overtaken
+        if not follows_retry or began_in_failed_run or call.flow is self._run.attempt.thread_or_task:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
             return
         # The step begins early, so it might win a race that it would otherwise lose. The replay therefore becomes strict: from
@@ -191,7 +198,8 @@ class Replay:
                 self._run.fail_for_repeat(call.step)
             if self.is_concurrent:
                 self._mark_run(call)
-                if not (call.waits or call.is_placed or call.event):
+                needs_turn = not (call.waits or call.is_placed or call.event)
+                if needs_turn:
                     self._place(call, name)
             elif call.waits:
                 self._journal.replay_state.unordered.add(name)
@@ -206,7 +214,7 @@ class Replay:
             before = None if call.event else self._order(call.scope).append(call.ended)
             call.event = call.event or call.ended
             call.is_placed = True
-            return self._journal.mark(call.step, Mark(call.tries, error, call.waits, before))
+            return self._journal.mark(call.step, Mark(tries=call.tries, error=error, waits=call.waits, before=before))
 
     def take_next_turn(self, call: Call) -> bool:
         """Record that a wait ends next, before it has its outcome. Return false if another outcome has got that turn."""
@@ -248,7 +256,10 @@ class Replay:
                     order.passed(event)
 
     def check_skipped(self, scope: str, what: str) -> None:
-        """Skip the next saved steps that the task has not called, or fail the job."""
+        """Skip the next saved steps that the task has not called.
+
+        Skipping a step that has a saved outcome causes a warning, or fails the job if the replay is strict.
+        """
         replay_state = self._journal.replay_state
         with self._run.lock:
             events = self._order(scope).skip()
@@ -262,7 +273,7 @@ class Replay:
             self._journal.mark("", Mark(skipped=names))
 
     def depart(self, problem: str, step: str, advice: str | None = None) -> None:
-        """Record that the run departs from the saved steps, or fail the job if it must not."""
+        """Record that the run departs from the saved steps, or fail the job if the replay is strict."""
         if self._strict or self._journal.replay_state.strict:
             advice = advice or "make the task take the same path in every run"
             self._run.abandon(mismatch(problem, f"{advice}, or {retry_from(step)}"))
@@ -300,17 +311,18 @@ class Replay:
         replay_state = self._journal.replay_state
         own = None if call is None else began(call.step, call.tries)
         # The call's own beginning is recorded only if it came before another event that was still to pass.
-        others = {event: before for event, before in self._began.items() if event != own or before}
+        beginnings = {event: before for event, before in self._began.items() if event != own or before}
         self._began = {}
         seconds = replay_state.seconds
         # `timeout` allows `2 * seconds + 1` for the saved duration. A run that has taken longer saves its own duration.
-        if others or seconds is None or 2 * seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
+        if beginnings or seconds is None or 2 * seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
             replay_state.seconds = max(replay_state.seconds or 0.0, self._began_at)
-            self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=others))
+            self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=beginnings))
 
     async def _wait(self, call: Call, goal: Goal, what: str) -> None:
         if not self.is_concurrent or (call.blocking and running_loop() is not None):
-            # A call that blocks the event loop would keep the other steps from being called.
+            # Without concurrent steps there is nothing to wait for. A call that blocks the event loop must not wait, because it
+            # would keep the other steps from being called.
             if goal is Goal.REPLAYED and not self.is_concurrent:
                 self.check_skipped(call.scope, what)
             return

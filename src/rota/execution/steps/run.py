@@ -105,7 +105,7 @@ class Call:
     tries: int = 0
     """How many errors the step has raised before."""
     number: int = 0
-    """How often this run has called the step's function, counting this call."""
+    """How often this run has called the step's function, counting the running attempt. 0 before this call's first attempt."""
     event: str | None = None
     """The event whose turn the call takes in the replay order."""
     before: str | None = None
@@ -221,7 +221,9 @@ class Run:
         self.has_ended = False
         """Whether the task function has returned or raised. Branches that it has abandoned may still run."""
         self.stopped: Halt | None = None
+        """Set if the run must end for a reason other than a wait, such as a shutdown, a lost claim or a fatal error."""
         self.suspension: Suspend | None = None
+        """The first suspension of this run."""
         self.retrying: dict[str, StepFailure] = {}
         """The steps that wait for their next attempt, by name."""
         self.watched: list[Watched] = []
@@ -340,6 +342,7 @@ class Run:
                     readable_since = monotonic()
                 patience = _REJECTED_SECONDS
                 if isinstance(error, StoreUnavailable):
+                    # If the store is unavailable for good, the run fails at once.
                     patience = -math.inf if error.for_good else _SAVE_SECONDS
                 if monotonic() >= min(readable_since + patience, began + _OUTAGE_SECONDS):
                     self.fail(error)
@@ -386,7 +389,7 @@ class Run:
         key = (self.job.id, new.module, new.name)
         error: Any = Suspend(0, f"is replayed, now that the class {new.name} of a saved error exists", rolls_back=True)
         self.wants_replay = key not in _replayed_for
-        if not self.wants_replay:
+        if not self.wants_replay:  # this process has already replayed the job for this class, and that has not helped
             error = Abandon(
                 f"a saved error cannot be replayed, because each run of the task creates its class {new.module}.{new.name} "
                 "anew: create the client or class once, outside the task, or catch the error inside the step's function"
@@ -410,7 +413,8 @@ class Run:
             self.fail(halt.error or RuntimeError(halt))
         if watched:
             self.watched += [each for each in watched if each not in self.watched]
-            # Have the write guard check for new classes before a write, unless another guard is set.
+            # The context variable `refusal` holds a function that Rota calls before each write that the task asks for. Make it
+            # check for new classes, unless it already holds a function.
             refusal.set(refusal.get() or self._check_write)
         return error
 
@@ -434,7 +438,7 @@ class Run:
         raise self.stopped from cause
 
     def lose(self) -> NoReturn:
-        """End the run, because the store has refused a write."""
+        """End the run, because the store has refused a write: the run has lost its claim, or the store has lost its steps."""
         if self.read_set.is_lost:
             self.diverge()
         self.attempt.disown()
