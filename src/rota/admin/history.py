@@ -1,7 +1,10 @@
 """Reading the history: time series, sums by task or queue, and totals.
 
 The history has a series for each `Scope`: `()` is everything, `(queue,)` is a queue, and `(queue, task)` is a task in a queue.
-The series `INDEX` lists the scopes. `PENDING` has the batches that no rollup has added to the series yet.
+A series has a `Cell` for each step, which is a minute or an hour. The special series `INDEX` lists the scopes.
+
+Workers append their activity, in batches, to the special series `PENDING`. About once a minute, a rollup adds those batches to
+the series of the scopes. A read includes the batches that are still pending.
 """
 
 from __future__ import annotations
@@ -86,24 +89,25 @@ def series(
     store: Store, since: float | timedelta | str, step: Step | None, queue: str | None, task: str | None, now: Micros | None
 ) -> Series:
     """Return the series of everything, or of a queue, a task or both. See `Rota.history`."""
-    span, length = _period(since, step)
+    span, step_length = _period(since, step)
     _check_names(queue, task)
-    own: Scope = () if queue is None else (queue,)
+    requested: Scope = () if queue is None else (queue,)
 
     def wanted(scope: Scope) -> bool:
-        return scope in ((), own) if task is None else _is_pair(scope, queue, task)
+        # An empty queue has no depth sample of its own. So the scope `()` is read too: it shows when samples were taken.
+        return scope in ((), requested) if task is None else _is_pair(scope, queue, task)
 
-    times, found = _read(extended(store), span, length, wanted, now)
+    times, found = _read(extended(store), span, step_length, wanted, now)
     points = []
     if task is None:
-        cells, overall = found.get(own, {}), found.get((), {})
+        cells, overall = found.get(requested, {}), found.get((), {})
         for at in times:
             cell = cells.get(at, Cell())
-            sampled = at in overall and overall[at].depth is not None  # an empty queue has no sample of its own
+            sampled = at in overall and overall[at].depth is not None
             points.append(Point(at, cell.activity, cell.depth or (Depth() if sampled else None)))
     else:
         points = [Point(at, Activity.merge(each[at].activity for each in found.values() if at in each), None) for at in times]
-    return Series(length, points, Activity.merge(point.activity for point in points))
+    return Series(step_length, points, Activity.merge(point.activity for point in points))
 
 
 def summaries(
@@ -112,7 +116,7 @@ def summaries(
     """Return the sum for each task or queue with attempts or expired jobs, busiest first. See `Rota.history_by`."""
     if by not in ("task", "queue"):
         raise ConfigError(f"by={brief(by)}: pass 'task' or 'queue'")
-    span, step = _period(since, None)
+    span, step = _period(since, step=None)
     _check_names(queue, task)
 
     def wanted(scope: Scope) -> bool:
@@ -122,22 +126,22 @@ def summaries(
 
     times, found = _read(extended(store), span, step, wanted, now)
     steps_per_value = math.ceil(len(times) / _SPARKLINE)
-    width = steps_per_value * step
+    width = steps_per_value * step  # the time that one value of a sparkline covers
     groups: dict[str, list[tuple[Micros, Cell]]] = {}
     for scope, cells in found.items():
         names = list(scope)  # a queue, or a queue and a task
         name = names[-1] if by == "task" else names[0]
         groups.setdefault(name, []).extend(cells.items())
     result = []
-    for name, points in groups.items():
+    for name, group in groups.items():
         attempts = [0] * ((times[-1] - times[0]) // width + 1)
         errors = attempts.copy()
-        for at, cell in points:
-            slot = (at - times[0]) // width
-            attempts[slot] += cell.activity.attempts
-            errors[slot] += cell.activity.errors
-        if any(attempts) or any(cell.activity.expired for _, cell in points):
-            result.append(Summary(name, Activity.merge(cell.activity for _, cell in points), times[0], width, attempts, errors))
+        for at, cell in group:
+            position = (at - times[0]) // width
+            attempts[position] += cell.activity.attempts
+            errors[position] += cell.activity.errors
+        if any(attempts) or any(cell.activity.expired for _, cell in group):
+            result.append(Summary(name, Activity.merge(cell.activity for _, cell in group), times[0], width, attempts, errors))
     return sorted(result, key=lambda summary: (-summary.activity.attempts, summary.name))
 
 
@@ -152,7 +156,7 @@ def totals(store: Store) -> list[Total]:
 def _read(
     store: HistoryStore, span: Micros, step: Micros, wanted: Callable[[Scope], bool], now: Micros | None
 ) -> tuple[range, dict[Scope, dict[Micros, Cell]]]:
-    """Return the times of the period's points, and the points of the wanted scopes, including pending batches."""
+    """Return the start of each step of the period, and the cells of the wanted scopes by scope and by start."""
     present, rows = store.read_history([HistoryRange(INDEX)], now)
     times = range(floor(present - span, step), present + 1, step)
     index = index_in(rows)
@@ -168,24 +172,26 @@ def _read(
         scopes = known  # a rollup has added a scope meanwhile, so read again
     stored = cells_in(row for row in rows if row.series not in (INDEX, PENDING))
     found = {scope: stored.get(series_name(step, scope), {}) for scope in known}
+    # Add to each cell what it will gain when the pending batches are rolled up.
     _, gains = roll_up(index, batches_in(rows))
-    for (length, scope, at), gain in gains.items():
-        if length == step and at in times and wanted(scope):
+    for (gain_step, scope, at), gain in gains.items():
+        if gain_step == step and at in times and wanted(scope):
             cells = found.setdefault(scope, {})
             cells[at] = Cell.merge([cells[at], gain]) if at in cells else gain
     return times, found
 
 
 def _period(since: float | timedelta | str, step: Step | None) -> tuple[Micros, Micros]:
-    """Validate a period, and return its length and its step."""
+    """Validate a period, and return its length and the length of its step."""
     span = to_duration(since, "since")
     if step not in (None, *_STEPS):
         raise ConfigError(f"step={brief(step)}: pass 'minute' or 'hour', or omit it")
-    length = _STEPS[step or ("minute" if span <= _LONGEST_BY_MINUTE else "hour")]
-    if span > RETENTION[length]:
-        kept = "minutes are kept for 24 hours: use step='hour' or" if length == MINUTE else "history is kept for 30 days: use"
+    step_length = _STEPS[step or ("minute" if span <= _LONGEST_BY_MINUTE else "hour")]
+    if span > RETENTION[step_length]:
+        by_minute = step_length == MINUTE
+        kept = "minutes are kept for 24 hours: use step='hour' or" if by_minute else "history is kept for 30 days: use"
         raise ConfigError(f"since={span / SECOND:.0f} seconds is too long, because {kept} a shorter period")
-    return span, length
+    return span, step_length
 
 
 def _check_names(queue: str | None, task: str | None) -> None:
@@ -195,4 +201,5 @@ def _check_names(queue: str | None, task: str | None) -> None:
 
 
 def _is_pair(scope: Scope, queue: str | None, task: str | None) -> bool:
+    """Return whether the scope is a task in a queue, and matches `queue` and `task`. `None` matches any name."""
     return len(scope) == 2 and queue in (None, scope[0]) and task in (None, scope[1])

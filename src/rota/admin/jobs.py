@@ -43,7 +43,7 @@ Where = Filter
 
 
 class Step(Struct, frozen=True, repr_omit_defaults=True):
-    """The progress of a bulk change after one batch."""
+    """The progress of a bulk change after one batch. It is unrelated to the saved steps of a job."""
 
     seen: int
     """The number of jobs examined so far."""
@@ -115,13 +115,19 @@ def change(
 ) -> list[Changed]:
     """Cancel, retry or delete these jobs, and return a result for each, in order. A malformed id counts as unknown.
 
-    If `only` is given, jobs in other states are left unchanged. With `fresh`, a retry drops the jobs' steps. With
-    `from_step`, a retry drops that step and the later ones, one job at a time. If a job lacks the step, `ConfigError` is raised
-    and no job is changed. With `keep_signals`, the signals of the dropped steps stay. `kept` has the final states in which the
-    app keeps jobs.
+    If `only` is given, jobs in other states are left unchanged. `kept` has the final states in which the app keeps jobs. If it
+    lacks `cancelled`, a job is deleted as soon as this call has cancelled it, unless its task's own retention keeps it.
+
+    The other options apply to a retry:
+
+    - `fresh` drops the jobs' saved steps.
+    - `from_step` drops that step and the later ones, one job at a time. If a job lacks the step, `ConfigError` is raised and no
+      job is changed.
+    - `keep_signals` keeps the signals of the steps that `from_step` drops.
     """
     check_from_step(from_step, fresh, keep_signals)
     transition, ids = check_transition(transition), check_ids(ids)
+    # `before_change` concerns only the jobs of Celery tasks. It returns the results of the retries that it refuses, by id.
     refused = before_change(store, transition, [id for id in ids if is_id(id)], now, only)
     valid = [id for id in ids if is_id(id) and id not in refused]
     if fresh and transition is Transition.RETRY:
@@ -143,9 +149,9 @@ def change(
         _warn_of_old_arguments(store, changed)
     if transition is Transition.CANCEL:
         _warn_of_successors(store, changed)
-    # A failed job that was retried or deleted no longer counts towards its task's outage.
+    # A failed job that was retried or deleted no longer counts when a health check judges whether its task is failing.
     if dealt_with := [each.id for each in changed if each.before is State.FAILED and each.after is not State.FAILED]:
-        with suppress(StoreError):  # the jobs have changed, and a role may lack the grant
+        with suppress(StoreError):  # the change itself has succeeded, and a database role may lack the grant for this
             streaks.dismiss_jobs(store, dealt_with)
     if transition is Transition.CANCEL and State.CANCELLED not in kept:
         with suppress(StoreError):  # the next purge deletes them
@@ -164,10 +170,11 @@ def _delete_cancelled(store: Store, cancels: list[Changed], now: Micros | None) 
 def _explain_outdated(store: Store, retries: list[Changed], only: Collection[State]) -> list[Changed]:
     """Return the results, with a `refusal` added for each debounced job that the retry has left finished."""
     states = FINAL.intersection(only or FINAL)
-    refused = [each.id for each in retries if each.after in states and each.after is each.before and not each.refusal]
-    if not refused:
+    # The finished jobs that the retry should have changed, but left as they were without giving a reason.
+    unexplained = [each.id for each in retries if each.after in states and each.after is each.before and not each.refusal]
+    if not unexplained:
         return retries
-    debounced = {row.id for row in store.get(refused) if row.debounce_key is not None}
+    debounced = {row.id for row in store.get(unexplained) if row.debounce_key is not None}
     why = "another call with its key and replace=True has taken its place: to run these arguments anyway, enqueue them again"
     return [replace(each, refusal=why) if each.id in debounced else each for each in retries]
 
@@ -178,7 +185,7 @@ def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
     if not repeated:
         return
     reader = previews(store)
-    with suppress(StoreError):  # the jobs have changed
+    with suppress(StoreError):  # the retry has succeeded, so a failed read must not raise
         for row in reader.get(repeated):
             if (later := later_call(reader, row)) is not None:
                 log.warning(
@@ -191,16 +198,17 @@ def _warn_of_old_arguments(store: Store, retries: list[Changed]) -> None:
 
 
 def _warn_of_successors(store: Store, cancels: list[Changed]) -> None:
-    """Log each superseded job whose work goes on in a successor.
+    """Log each job that was to be cancelled, but had been superseded by a successor in which its work goes on.
 
-    The successor is not cancelled, because it belongs to a different call.
+    A superseded job is already in the state `cancelled`. Its successor is not cancelled, because it belongs to another call.
     """
-    unchanged = [each.id for each in cancels if each.before is State.CANCELLED]
-    if not unchanged:
+    already_cancelled = [each.id for each in cancels if each.before is State.CANCELLED]
+    if not already_cancelled:
         return
     reader = previews(store)
-    with suppress(StoreError):  # the other jobs have changed
-        for row in reader.get(unchanged):
+    with suppress(StoreError):  # the other jobs have been cancelled, so a failed read must not raise
+        for row in reader.get(already_cancelled):
+            # Find the last successor. If there is none, `last` stays the cancelled job, and nothing is logged.
             last = row
             while last.superseded_by is not None and (found := reader.get([last.superseded_by])):
                 [last] = found
@@ -221,9 +229,12 @@ def edit(store: Store, wanted: Edit, ids: Sequence[str], now: Micros | None, onl
 
 
 def dismiss_pruned(store: Store, transition: Transition, which: Where) -> bool:
-    """End a task's outage if a bulk change has deleted all of the task's failed jobs.
+    """Forget a task's recorded failures if a bulk change has deleted all of the task's failed jobs.
 
-    `which` is the filter of that change. Return whether pruned jobs had kept an outage open.
+    The record also has jobs that were pruned earlier, for which health checks would go on reporting the task. Its recorded
+    expiries are forgotten likewise if all its cancelled jobs were deleted.
+
+    `which` is the filter of the bulk change. Return whether there was anything to forget.
     """
     if is_confined(store):  # the failures of other tenants remain
         return False
@@ -253,9 +264,9 @@ def order_matters(store: Store, transition: Transition, rows: Sequence[JobRow]) 
 def retry_order(row: JobRow) -> tuple[int, int, str]:
     """Return a job's sort key for a retry: parents come before their followers, and a sequence keeps its order.
 
-    That is the order of the enqueues, with one exception. A debounced job may inherit followers that are older than itself. It
-    has no parents, so debounced jobs can come first. Among them the newest comes first, because only one job of a key can be
-    retried.
+    That is the order of the enqueues, except that all debounced jobs come first. A debounced job may inherit followers that are
+    older than itself, and it has no parents that would have to precede it. Among debounced jobs the newest comes first, because
+    only one job of a key can be retried.
     """
     if row.debounce_key is not None:
         return 0, -row.created_at, row.id

@@ -20,13 +20,16 @@ _PAGE = 1_000
 _NEWEST = 10
 """How many jobs of a key are compared. Ids come from the senders' clocks, so the highest need not be the newest."""
 _AFTER_REQUESTS = (NO_TASK, "~")
-"""Sorts after the keys of requests, which are not unique keys, and before all other keys."""
+"""Sorts after the keys of requests, and before all other keys.
+
+The key of a request ensures that the request is carried out once. It is stored among the unique keys, but is not one.
+"""
 
 
 def held(
     store: KeyStore, task: str | None, key: str | None, limit: int, now: Micros, tenant: Tenant | None = None
 ) -> list[LastingKey]:
-    """Return up to `limit` keys that have not expired: all, those of a task, or one."""
+    """Return up to `limit` lasting keys that have not expired. `task` selects a task's keys, and `key` selects one of them."""
     if type(limit) is not int or limit < 1:
         raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1")
     found: Iterator[LastingKey]
@@ -43,8 +46,8 @@ def held(
 
 
 def release(store: KeyStore, task: str, key: str, now: Micros) -> LastingKey | None:
-    """Delete a key that has not expired, and return it."""
-    for found in held(store, task, check_name("key", key), 1, now):
+    """Delete a lasting key, and return it. Return `None` if the key does not exist or has expired."""
+    for found in held(store, task, check_name("key", key), limit=1, now=now):
         store.delete_key(found)
         return found
     return None
@@ -62,7 +65,7 @@ def holder_of(store: Store, task: str, key: str | None) -> JobRow | None:
 
 
 def later_call(store: Store, job: JobRow) -> JobRow | None:
-    """Return a stored debounced job with this job's key and newer arguments, unless it was cancelled before its start."""
+    """Return a debounced job with this job's key and newer arguments. Jobs that were cancelled before starting are ignored."""
     if job.debounce_key is None:
         return None
     for row in store.find(Filter(task=job.task, key=job.debounce_key), _NEWEST):

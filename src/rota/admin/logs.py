@@ -1,4 +1,8 @@
-"""Reads a job's log for display, without the secret values that its page hides."""
+"""Reads a job's log for display, and masks in it the secret values that the job's page in the dashboard redacts.
+
+A `LogRow` has the lines of one run of a job. A run is numbered by the job's `claim`. If the job ran as an item of a batch, the
+row has the log of the whole batch call.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +25,10 @@ from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
 
 def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] = (0, 0)) -> list[LogLine]:
-    """Return the log lines that follow `after`, which is a run and a line's number. A job that is gone has no lines."""
+    """Return the log lines after the position `after`: the number of a run, and the number of a line in that run.
+
+    A job that is gone has no lines.
+    """
     rows = job_logs(store, id)
     lines = lines_of(rows, after)
     found = store.get([id]) if lines else []
@@ -31,25 +38,27 @@ def shown_log(store: Store, id: str, redactor: Redactor, after: tuple[int, int] 
     if _has_opaque_arguments(job.args):
         return _blanked(lines)
     steps = extended(store).preview_reader().steps(id)
-    values = [(step.result, redactor.step(step.name, step.result)) for step in steps if step.result]
-    lines = _without(lines, secrets_in([*_values(job, redactor), *values]))
-    if redactor.has_own_words:  # the worker of a batch call has hidden only the secrets that the default words match
+    step_values = [(step.result, redactor.step(step.name, step.result)) for step in steps if step.result]
+    lines = _without(lines, secrets_in([*_values(job, redactor), *step_values]))
+    # A redactor finds secrets by words in their names, such as "token". The worker of a batch call has masked the items'
+    # secrets, but only by the default words. If this redactor has further words, the items must be searched again.
+    if redactor.has_own_words:
         lines = [line for row in rows for line in _without_items(store, row, lines, redactor)]
     return lines
 
 
 def _without_items(store: Store, row: LogRow, lines: Sequence[LogLine], redactor: Redactor) -> list[LogLine]:
-    """Return the lines of this run, with the secrets of all items of its batch call hidden.
+    """Return those `lines` that belong to the run of `row`. If that run was in a batch call, mask the secrets of all items.
 
     The secrets of a deleted item are unknown, so the lines are then hidden entirely.
     """
-    own = [line for line in lines if line.run == row.claim]
-    if not own or (record := record_in(row)) is None:
-        return own
-    if len(items := store.get(record.items)) < record.size:
-        return _blanked(own)
+    run_lines = [line for line in lines if line.run == row.claim]
+    if not run_lines or (batch_call := record_in(row)) is None:
+        return run_lines
+    if len(items := store.get(batch_call.items)) < batch_call.size:
+        return _blanked(run_lines)
     secrets = secrets_in(value for item in items for value in _values(item, redactor))
-    return _without(own, occurring(secrets, [line.text for line in own]))
+    return _without(run_lines, occurring(secrets, [line.text for line in run_lines]))
 
 
 def _values(job: JobRow, redactor: Redactor) -> list[tuple[str | None, Any]]:

@@ -1,4 +1,8 @@
-"""Listing, pausing and resuming queues, and pausing tasks."""
+"""Listing, pausing and resuming queues, and pausing tasks.
+
+Users pass `EVERY` to pause all queues, and that pause is stored under the name `ALL_QUEUES`. The pause of a task is stored
+among the pauses of queues too, under the name that `pause_name` returns. So `PauseRow.queue` is not always a queue's name.
+"""
 
 from __future__ import annotations
 
@@ -101,7 +105,7 @@ def build_queues(
     for name in named:
         by_queue.setdefault(name, [])
     return [
-        queue_of(name, by_queue[name], queue_pause(name, paused, now), now, last_resume(name, resumed or {}) or None)
+        queue_of(name, by_queue[name], queue_pause(name, paused, now), now, resumed_at=last_resume(name, resumed or {}) or None)
         for name in sorted(by_queue)
     ]
 
@@ -128,6 +132,7 @@ def active_pauses(pauses: Iterable[PauseRow], now: Micros) -> list[PauseRow]:
 def queue_pause(queue: str, pauses: Iterable[PauseRow], now: Micros) -> PauseRow | None:
     """Return the pause that applies to a queue. If both the queue and all queues are paused, return the later-ending one."""
     found = active_pauses((pause for pause in pauses if pause.queue in (queue, ALL_QUEUES)), now)
+    # A pause without an end time ends last. In a tie, the queue's own pause wins.
     return max(found, key=lambda pause: (pause.until is None, pause.until or 0, pause.queue == queue), default=None)
 
 
@@ -164,7 +169,7 @@ def resume_task(store: Store, task: str, now: Micros | None) -> bool:
 
 
 def describe_queue(queue: str) -> str:
-    """Return what a user's name for a queue stands for, for messages."""
+    """Return the words for a queue in a message. `queue` is what the user has passed: a queue's name, or `EVERY`."""
     return describe_pause(ALL_QUEUES if queue == EVERY else queue)
 
 

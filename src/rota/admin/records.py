@@ -85,7 +85,7 @@ def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = Non
 
 
 def limit_record(limit: LimitStatus) -> Record:
-    """Return the record of a limit partition. `key` is null if the limit has no partition key or no job is under it."""
+    """Return the record of a limit partition. `key` is null if the limit has no partition key, or if no job uses the limit."""
     return {
         "name": limit.name,
         "key": partition_key(limit.key),
@@ -223,6 +223,10 @@ def problems_record(problems: Sequence[Problem]) -> Record:
 
 
 def migrations_record(pending: Sequence[Migration], new: bool) -> Record:
+    """Return the record of the pending migrations. `new` is whether the store does not exist yet.
+
+    `older_may_stay` is whether processes with an older Rota can keep running after the migration.
+    """
     return {
         "new": new,
         "older_may_stay": new or all(migration.older for migration in pending),

@@ -1,4 +1,8 @@
-"""Listing the schedules that are stored or that an app declares, and building the job of an extra run."""
+"""Listing the schedules that are stored or that an app declares, and building the job of an extra run.
+
+A declared schedule is in an app's code. A stored schedule was saved at run time. The state of either is a `ScheduleRow` in the
+store. A schedule's full name is its name in the store, which may begin with a tenant's prefix.
+"""
 
 from __future__ import annotations
 
@@ -33,9 +37,12 @@ from rota.tasks.task import Task
 Status = Literal["active", "new", "changed", "overdue", "paused", "ended"]
 _UPCOMING = 5
 _SAMPLE = 100
+"""The number of schedule keys in a small read: each read of `stored_samples`, and the first read of `_keys`."""
 _PAGE = 500
 _MAX_KEYS = 10_000
+"""The most schedule keys in one read."""
 _MAX_NAMED = 10
+"""The most stored schedules that are read to name them in an error."""
 _LAST_NAME = "\U0010ffff" * 201
 """Sorts after every name."""
 
@@ -79,10 +86,17 @@ class Schedule(Struct, frozen=True):
     job: NewJob | None = None
     """The arguments and options of its jobs; `None` if another app declares it."""
     catch_up: Micros | None = None
+    """How late a run may be and still be enqueued; `None` if another app declares it."""
     runs: list[tuple[Micros, str]] = []
-    """The time and job id of up to five last runs, latest first. A job is missing if it was pruned, or skipped for its key."""
+    """The time and job id of up to five last runs, latest first.
+
+    An id has no job if the job was pruned, or if the run was skipped because its unique key was taken.
+    """
     inherited: tuple[str, ...] = ()
-    """The options that a stored schedule takes from its task at each run. `job` has the fairness key of the last run."""
+    """The options that a stored schedule takes from its task at each run.
+
+    An inherited fairness key is computed for each run, and `job` shows that of the last run.
+    """
 
     @property
     def next_at(self) -> Micros:
@@ -99,7 +113,7 @@ class Selection(Struct, frozen=True):
     after: ScheduleKey | None = None
     limit: int | None = None
     prefix: str = ""
-    """Only the names that begin with this prefix are selected, and they are listed without it."""
+    """A tenant's prefix. Only the names that begin with it are selected, and they are listed without it."""
 
     def __post_init__(self) -> None:
         if self.name is not None:
@@ -121,7 +135,7 @@ class Selection(Struct, frozen=True):
         return replace(self, name=name, after=after, prefix=prefix_of(tenant))
 
     def stored_as(self, name: str) -> Selection:
-        """Return the selection of one schedule, whose stored name may lack its tenant's prefix."""
+        """Return the selection of the schedule with this full name. If that name lacks the prefix, no prefix is required."""
         return replace(self, name=name, prefix=self.prefix if name.startswith(self.prefix) else "")
 
     def matches(self, key: ScheduleKey) -> bool:
@@ -146,20 +160,20 @@ def schedules(
     """
     wanted = wanted or Selection()
     present, rows = store.schedules(now)
-    entries = {} if registry is None else registry.entries
-    found = {(row.task, row.name): row for row in rows}
+    # Three sources: the schedules that this app declares, those that workers of any app have registered, and the stored ones.
+    declared = {} if registry is None else registry.entries
+    registered = {(row.task, row.name): row for row in rows}
     stored_keys = list(islice(_keys(store, wanted), wanted.limit))
     stored = {each.key: each for each in extended(store).stored_schedules(stored_keys)}
     options = TaskOptions(store, tasks)
     listed = []
-    for key in sorted(filter(wanted.matches, {*entries, *found, *stored}))[: wanted.limit]:
-        # `entry` is the schedule as this app declares it, and `row` is the state that a worker has registered for it.
-        entry, row = entries.get(key), found.get(key)
+    for key in sorted(filter(wanted.matches, {*declared, *registered, *stored}))[: wanted.limit]:
+        entry, row = declared.get(key), registered.get(key)
         if entry is None and key in stored:
             listed.append(listed_stored(options.apply(stored[key]), present))
-        elif entry is None:
-            listed.append(_listed(found[key], _status(found[key], None, present), None, None))
-        else:
+        elif entry is None:  # another app declares it
+            listed.append(_listed(registered[key], _status(registered[key], None, present), job=None, catch_up=None))
+        else:  # this app declares it, and it has no row until a worker registers it
             state = row or new_schedule(key[0], entry.cron, "", present)
             status = "new" if row is None and not state.ended else _status(state, entry.cron, present)
             listed.append(_listed(state, status, entry.job, entry.cron.catch_up))
@@ -207,7 +221,7 @@ def local_time(at: Micros, zone: str) -> str:
 
 
 def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
-    """Return the state of each job of the schedules' last runs that is still stored, by id."""
+    """Return the state of each job of the schedules' last runs, by id. Jobs that no longer exist are left out."""
     ids = [id for schedule in listed for _, id in schedule.runs]
     return {row.id: row.state for at in range(0, len(ids), _PAGE) for row in previews(store).get(ids[at : at + _PAGE])}
 
@@ -262,12 +276,13 @@ def extra_run(
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
     tenant: Tenant | None = None,
 ) -> NewJob:
-    """Return a new job of a declared or stored schedule, due now. `name` is the stored name, with any tenant's prefix.
+    """Return a new job of a declared or stored schedule, due now. `name` is the full name, with any tenant's prefix.
 
     Raises `ConfigError` unless exactly one schedule matches.
     """
     entries = {} if registry is None or tenant is not None else registry.entries
-    jobs = {each: entry.job for (of_task, each), entry in entries.items() if of_task == task}
+    # The job of each of the task's schedules, by the schedule's name.
+    jobs = {schedule_name: entry.job for (of_task, schedule_name), entry in entries.items() if of_task == task}
     if store is not None and name not in jobs:
         keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED))
         if name is not None:
@@ -292,7 +307,10 @@ def extra_run(
 
 
 def _keys(store: Store, wanted: Selection) -> Iterator[ScheduleKey]:
-    """Yield the keys of the stored schedules that are wanted, in order. With a task and a name, the key may not exist."""
+    """Yield the keys of the stored schedules that are wanted, in order.
+
+    If `wanted` has both a task and a name, the store is not read, so the yielded key may belong to no schedule.
+    """
     if wanted.task is not None and wanted.name is not None:
         yield from filter(wanted.matches, [(wanted.task, wanted.name)])
         return

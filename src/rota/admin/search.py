@@ -1,4 +1,8 @@
-"""A bounded, keyset-paged job search, for any store."""
+"""A bounded, keyset-paged job search, for any store.
+
+A search has two tests. To examine a job is to apply the cheap first test, such as that of its state, queue and task. Only a job
+that passes is loaded and tested against the whole search. One call examines and loads only a bounded number of jobs.
+"""
 
 from __future__ import annotations
 
@@ -56,7 +60,7 @@ A pattern is a tuple with an entry for each character.
 """
 
 _Candidate = tuple[str, bool, int]
-"""A job's id, whether the job may match, and how many jobs were examined since the previous candidate."""
+"""A job's id, whether the job passes the first test, and how many jobs were examined since the previous candidate."""
 ArgsMatcher = Callable[[JobRow, str], bool]
 """Returns whether a job's arguments match the text of a search."""
 
@@ -248,6 +252,7 @@ def search_jobs(
     jobs = list(islice(scan.matches(first_batch=limit + 1), limit))
     if len(jobs) < limit:
         return SearchPage(jobs, scan.scanned, scan.before, truncated=scan.before is not None)
+    # The page is full. It has a continuation only if a job is left to examine.
     scanned, before = scan.scanned, scan.before
     return SearchPage(jobs, scanned, before if scan.has_more() else None)
 
@@ -366,8 +371,8 @@ class _Scan:
 
     `_examine` yields candidates, in the order of their ids. `matches` handles them in batches, each in three stages:
 
-    1. `_read` takes candidates until enough of them may match.
-    2. `_load` gets the rows of those candidates.
+    1. `_read` takes candidates until enough of them pass the first test.
+    2. `_load` gets the rows of the candidates that pass.
     3. `_select` tests the rows against the search.
 
     After `matches` has yielded a job, `before` is that job's id, and `scanned` is the number of jobs examined up to it.
@@ -447,13 +452,13 @@ class _Scan:
 
     def has_more(self) -> bool:
         """Return whether any job is left to examine. This consumes a candidate, so call it last."""
-        # `_read` may have taken candidates that come after the last yielded job. Those candidates are left.
+        # `_read` may have taken candidates that come after the last yielded job. The next page has yet to cover those.
         if self._last_read != self.before:
             return True
         return any(self._floor <= id <= self._ceiling for id, _, _ in islice(self._candidates, 1))
 
     def _read(self, size: int) -> tuple[list[tuple[str, int]], list[str], bool]:
-        """Examine jobs until `size` of them pass the filter.
+        """Take candidates until `size` of them pass the first test, or the limit on examined jobs is reached.
 
         Returns three values: each candidate's id with the number of jobs examined for it, the ids that pass, and whether the
         scan has reached its end.
@@ -461,12 +466,12 @@ class _Scan:
         examined: list[tuple[str, int]] = []
         wanted: list[str] = []
         scanned = self.scanned
-        for id, passes, jobs in self._candidates:
+        for id, passes, jobs_examined in self._candidates:
             if not self._floor <= id <= self._ceiling:
                 break
-            examined.append((id, jobs))
+            examined.append((id, jobs_examined))
             self._last_read = id
-            scanned += jobs
+            scanned += jobs_examined
             if passes:
                 wanted.append(id)
             if len(wanted) >= size or scanned >= self._max_scanned:
@@ -506,15 +511,16 @@ class _Scan:
         text = text_filter(self._query, self._redactor.parameter_names()) if self._query.terms else None
         if text is None and not search.stranded:
             return None
+        # The store tests the query's text if it can. Otherwise this is a search for stranded jobs.
         return store.scan_text(
             self._filter, text or _FOLLOWERS, before, oldest_first=self._oldest_first, attempted=search.by_failure
         )
 
     def _plain_scan(self, before: str | None) -> Iterator[tuple[str, bool]]:
-        """Yield each candidate's id and whether it passes the filter, from the first source that suits the search."""
+        """Yield each candidate's id and whether it passes the first test, from the first source that suits the search."""
         if self._named_jobs or self._awaiting_ids is not None:
             self._rows_already_read = {row.id: row for row in self._named_jobs if self._filter.key in (None, row.given_key)}
-            known_ids = self._awaiting_ids or self._rows_already_read
+            known_ids = self._awaiting_ids or self._rows_already_read  # at most one of the two has entries
             ids = [id for id in known_ids if self._is_past(id, before)]
             yield from ((id, True) for id in sorted(ids, reverse=not self._oldest_first))
             return
@@ -539,6 +545,7 @@ class _Scan:
         return id > before if self._oldest_first else id < before
 
     def _load(self, ids: list[str]) -> list[JobRow]:
+        """Return the rows of these jobs. The source of the candidates has read either all their rows or none of them."""
         if self._rows_already_read or not ids:
             return [self._rows_already_read.pop(id) for id in ids]
         return self._store.get(ids)
@@ -583,6 +590,7 @@ class _Scan:
         if search.stranded:
             stranded = set(find_stranded(self._store, rows))
             rows = [row for row in rows if row.id in stranded]
+        # If the query names stored jobs by id, its terms are not tested.
         has_terms = bool(self._query.terms and not self._named_jobs)
         if has_terms or search.text:
             rows = [row for row in rows if self._has_text(row, types.get(row.id, ""), has_terms)]
@@ -612,14 +620,15 @@ def is_retrying(store: Store, job: JobRow, error_type: str | None) -> bool:
     """Return whether a job waits for a retry, or for the retry of a step. `error_type` is that of its last attempt."""
     if job.state not in WAITING or not error_type:
         return False
+    # A job that waits to retry a step has snoozed. A snooze uses no attempt, so such a job's `attempt` may be 0.
     return job.attempt > 0 or any(each.outcome == "snoozed" for each in extended(store).last_attempts(job.id, 1)[0])
 
 
 def _workflows(store: Store, candidates: Iterator[_Candidate]) -> Iterator[_Candidate]:
-    """Let only the jobs that have links pass, without loading the others."""
+    """Let only the jobs with steps, dependencies or children pass the first test. All three are stored as links."""
     while batch := list(islice(candidates, _BATCH)):
         linked = set(extended(store).with_links([id for id, passes, _ in batch if passes]))
-        yield from ((id, id in linked, jobs) for id, _, jobs in batch)
+        yield from ((id, id in linked, jobs_examined) for id, _, jobs_examined in batch)
 
 
 def _awaiting(store: Store, search: Search, waits: Callable[[], Waits]) -> set[str] | None:
@@ -642,6 +651,7 @@ def _counts(store: Store, states: Sequence[State]) -> Sequence[Count]:
 
 
 def _has_group(each: JobRow | Count, which: Filter) -> bool:
+    """Return whether a job or a count has the filter's state, queue and task."""
     return (
         (not which.states or each.state in which.states)
         and which.queue in (None, each.queue)

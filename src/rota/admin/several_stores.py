@@ -37,17 +37,17 @@ def read_each(
     not pile up on a hung store.
     """
     deadline = monotonic() + timeout
-    reads = {}
+    threads = {}
     for name, app in apps.items():
-        late = _reads.get(app, {}).get(purpose)
-        if late is None or not late.is_alive():
-            reads[name] = _Read(app, name, read)
-            reads[name].start()
+        abandoned = _reads.get(app, {}).get(purpose)
+        if abandoned is None or not abandoned.is_alive():
+            threads[name] = _Read(app, name, read)
+            threads[name].start()
     # Every store starts with a timeout as its result. A read that ends in time replaces it.
     results: dict[str, T | RotaError] = {
         name: StoreUnavailable(f"the store gave no reply within {timeout:g} s") for name in apps
     }
-    for name, each in reads.items():
+    for name, each in threads.items():
         each.join(max(0, deadline - monotonic()))
         if each.is_alive():
             each.abandon(purpose)
@@ -70,7 +70,7 @@ class _Read(threading.Thread, Generic[T]):
     def __init__(self, app: WatchedApp, name: str, read: Callable[[str], T]) -> None:
         super().__init__(name=f"rota-store-{name}", daemon=True)
         self._app, self._store_name, self._read = app, name, read
-        self._purpose = ""
+        self._purpose = ""  # set only by `abandon`, which registers this read in `_reads`
 
     def run(self) -> None:
         try:

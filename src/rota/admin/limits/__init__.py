@@ -1,4 +1,8 @@
-"""Listing limits and their jobs, and overriding their sizes, for any store."""
+"""Listing limits and their jobs, and overriding their sizes, for any store.
+
+A limit has a partition for each of its keys, and `Store.rooms` returns the stored partitions. A size is a concurrency or a
+rate. It is declared in code, and can be overridden for the whole limit or for one key.
+"""
 
 from __future__ import annotations
 
@@ -38,39 +42,43 @@ def list_limits(
 ) -> list[LimitStatus]:
     """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first.
 
-    `costs` has a cost by limit name. If it is given, each status is the status for a job with those costs. A key may have a
-    size of its own but no stored partition. Such a key is listed only if it is among the first `idle` keys that have a size.
-    `idle=None` lists all such keys.
+    `costs` has a cost by limit name. If it is given, each status is the status for a job with those costs.
+
+    An idle key has a size of its own but no stored partition. `idle` is the number of stored key sizes that are searched for
+    idle keys to list. So the default lists no idle key, and `idle=None` lists them all.
     """
     declared: Mapping[str, Declared] = {} if registry is None else registry.declared()
     overrides = store.overrides()
-    known = store.rooms()
-    own = extended(store).find_key_sizes([(row.name, row.key) for row in known if row.key])
+    partitions = store.rooms()
+    size_by_key = extended(store).find_key_sizes([(row.name, row.key) for row in partitions if row.key])
+    # Add an empty partition for each idle key. A key has several spellings if it is a number: `7` and `"7"` share one size.
     for each in islice(chain.from_iterable(key_sizes.pages(store)), idle):
-        if each.size is not None and not any((each.name, key) in own for key in spellings(each.key)):
-            own[each.name, each.key] = _read_stored(each.size)
-            known.append(LimitRow(each.name, each.key, 0, 0))
-    # A limit without a stored partition gets an empty row, so that it is listed too.
-    known += [LimitRow(name, "", 0, 0) for name in sorted({*declared, *overrides}.difference(row.name for row in known))]
+        if each.size is not None and not any((each.name, key) in size_by_key for key in spellings(each.key)):
+            size_by_key[each.name, each.key] = _read_stored(each.size)
+            partitions.append(LimitRow(each.name, each.key, running=0, held=0))
+    # A limit without any partition gets an empty one, so that it is listed too.
+    unlisted = sorted({*declared, *overrides}.difference(row.name for row in partitions))
+    partitions += [LimitRow(name, key="", running=0, held=0) for name in unlisted]
     current = store.vitals().now if now is None else now
     return [
         limit_status(
             row,
-            [] if registry is None else registry.tasks_of(row.name),
-            declared[row.name].size if row.name in declared else None,
-            overrides.get(row.name),
-            current,
-            None if costs is None else costs.get(row.name, 1),
-            own.get((row.name, row.key)),
+            tasks=[] if registry is None else registry.tasks_of(row.name),
+            declared=declared[row.name].size if row.name in declared else None,
+            override=overrides.get(row.name),
+            now=current,
+            cost=None if costs is None else costs.get(row.name, 1),
+            key_size=size_by_key.get((row.name, row.key)),
         )
-        for row in sorted(known, key=lambda row: (row.name, -row.held, -row.running, row.key))
+        for row in sorted(partitions, key=lambda row: (row.name, -row.held, -row.running, row.key))
     ]
 
 
 def limit_jobs(store: Store, name: str, key: str = "", limit: int = 20) -> LimitJobs:
-    """Return up to `limit` jobs that hold the permits of a limit partition, and the first `limit` jobs that it holds.
+    """Return the running jobs that have a partition's permits, and the first of the held jobs that wait for one.
 
-    `key` is empty if the limit has no key. Raises `NotSupported` if the store cannot list them.
+    `name` and `key` identify the partition, and `key` is empty if the limit has no key. The argument `limit` is the most jobs
+    in each list. Raises `NotSupported` if the store cannot list the jobs.
 
     >>> from rota import Rota
     >>> with Rota("memory://") as app:
@@ -93,27 +101,27 @@ def limit_jobs(store: Store, name: str, key: str = "", limit: int = 20) -> Limit
 def set_size(
     store: Store, registry: LimitRegistry | None, name: str, size: int | str | None, now: Micros | None, key: str | None = None
 ) -> Size | None:
-    """Override the size of a limit or of one `stored_key`, or clear it with `None`. Return the parsed size.
+    """Override the size of a limit or of one of its keys, or clear the override with `size=None`. Return the parsed size.
 
-    Raises `ConfigError`.
+    `key` has the form that `key_sizes.stored_key` returns. Raises `ConfigError`.
     """
     check_name("limit", name)
-    read = None
+    parsed = None
     if size is not None:
-        read = read_size(size) if isinstance(size, str) else read_concurrency(size, f"size {brief(size)}")
+        parsed = read_size(size) if isinstance(size, str) else read_concurrency(size, f"size {brief(size)}")
         declared = {} if registry is None else registry.declared()
         if name in declared:
-            _check_kind(declared[name], read, size)
+            _check_kind(declared[name], parsed, size)
             if key is not None and declared[name].key is None:
                 raise ConfigError(f"limit {name!r} has no keys: omit the key, or declare the limit with `Limit(…, key=…)`")
         elif declared and not _is_stored(store, name):
             names = ", ".join(repr(each) for each in sorted(declared))
             raise ConfigError(f"no limit is named {name!r}: the limits of this app are {names}")
     if key is None:
-        store.set_limit(name, read, now)
+        store.set_limit(name, parsed, now)
     else:
-        extended(store).set_key_sizes([KeySize(name, key, None if read is None else str(read))], now)
-    return read
+        extended(store).set_key_sizes([KeySize(name, key, None if parsed is None else str(parsed))], now)
+    return parsed
 
 
 def change_key_size(
@@ -132,18 +140,19 @@ def change_key_size(
     """
     in_use = {sized_key(row.key) for row in store.rooms() if row.name == name and row.key}
     check_name("limit", name)
+    # A key from a listing is already in its stored form, in which a long key is truncated. So it must not be encoded again.
     is_listed = typed in in_use or (typed.isprintable() and extended(store).find_key_sizes([(name, typed)]))
-    key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))  # a long key is listed cut
+    key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))
     clears_nothing = size is None and not extended(store).find_key_sizes([(name, key)])
-    stored = set_size(store, registry, name, size, now, key)
+    new_size = set_size(store, registry, name, size, now, key)
     is_hidden = redactor.hides_keys(name)
     subject = f"a key of limit {name!r}" if is_hidden else f"key {key} of limit {name!r}"
     if clears_nothing:
         description = None
-    elif stored is None:
+    elif new_size is None:
         return f"cleared the size of {subject}", None
     else:
-        description = f"set {subject} to {str(stored)!r}"
+        description = f"set {subject} to {str(new_size)!r}"
     meant = None if is_hidden else key_sizes.similar_key(key, in_use)
     if not meant:
         return description, None

@@ -1,4 +1,8 @@
-"""Checks a signal against what its job waits for, before an operator sends it."""
+"""Checks a signal against what its job waits for, before an operator sends it.
+
+A job's saved steps are stored as `Link`s, whose names carry a tag. A step with the tag `SIGNAL` is a wait. A plain wait is for
+one signal or for one message. A `wait_any` lists several names, each of which may be that of a signal or of a message.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +24,7 @@ from rota.tasks.steps.saved import names_of, read_signal
 
 _MAX_LISTED = 5
 _MAX_READ = 100
-"""The most waits, from the last, whose signals are read."""
+"""How many of a job's latest waits are examined for a warning."""
 
 
 class SignalCheck(Struct, frozen=True):
@@ -31,7 +35,7 @@ class SignalCheck(Struct, frozen=True):
     mismatch: str | None = None
     """Why the value does not fit that type."""
     warning: str | None = None
-    """Set if the job has not asked for this name. The signal may still be right, since a job keeps one that comes early."""
+    """Set if the job has not asked for this name. The signal may still be right, because a job keeps an early signal."""
     is_repeat: bool = False
     """Whether the job has waited for this signal and has got it."""
 
@@ -40,7 +44,8 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
     """Compare a signal's name and its JSON value with the job's waits."""
     flows = extended(previews(store))
     links = flows.steps(id) if is_id(id) else []
-    if any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links):
+    has_asked_for_signal = any(split_name(link.name) in ((name, SIGNAL), (name, EXPECTS)) for link in links)
+    if has_asked_for_signal:
         expected = expected_types(flows, links).get(name)
         # Each timeout starts a new wait, which is numbered by the timeouts before it. Look at the last wait and the next one.
         last = max((timeouts_before(link.name) for link in links if split_name(link.name) == (name, SIGNAL)), default=0)
@@ -53,24 +58,27 @@ def check_signal(store: Store, id: str, name: str, value: str) -> SignalCheck:
 def not_awaited(store: WorkflowStore, id: str, steps: Sequence[Link], kind: str, name: str) -> str | None:
     """Return the warning for a signal or a message that the job does not wait for.
 
-    `kind` is "signal" or "message". There is no warning if only a `wait_any` of the job lists the name.
+    `kind` is "signal" or "message". The caller has found no plain wait of that kind for `name`.
+
+    Return `None` if a `wait_any` lists the name, unless a plain wait shows that the name is of the other kind.
     """
     waits = [link for link in steps if split_name(link.name)[1] == SIGNAL][-_MAX_READ:]
-    # Whether the job has a plain wait for this name. The caller found none of this `kind`, so it is of the other kind.
+    # Any plain wait for this name is of the other kind, because the caller has found none of this kind.
     waits_for_other_kind = any(not is_any(wait) and awaited_name(wait) == name for wait in waits)
     if not waits_for_other_kind and any(name in names_of(store, wait) for wait in waits if is_any(wait)):
         return None
     cancelled = cancelled_waits(link.name for link in steps)
-    pending: dict[str, str] = {}  # by name, whether the job waits for a signal or for a message
+    pending: dict[str, str] = {}  # the names that the job still waits for, each with its kind
     for wait in waits:
         if wait.name in cancelled or read_signal(store, id, wait.name) is not None:
             continue
         for each in names_of(store, wait):
             if is_any(wait):
-                pending[each] = kind
+                pending[each] = kind  # a `wait_any` does not show the kind, so assume the caller's
             else:
                 pending[each] = "message" if is_for_message(wait) else "signal"
-    if waits_for_other_kind and pending.get(name) == kind:  # the job's earlier waits show which of the two it reads
+    # Correct that assumption for `name` itself, if a plain wait shows that the name is of the other kind.
+    if waits_for_other_kind and pending.get(name) == kind:
         pending[name] = "message" if kind == "signal" else "signal"
     labels = {each: repr(each) if its_kind == kind else f"the {its_kind} {each!r}" for each, its_kind in pending.items()}
     warning = f"the job does not wait for a {kind} {name!r}, and keeps it in case it does later"
@@ -89,5 +97,6 @@ def was_late(store: Store, id: str, name: str, check: SignalCheck) -> bool:
 
     Call this after `signal` has returned false. `check` is the result of `check_signal` for that signal.
     """
-    first = read_signal(extended(previews(store)), id, wait_name(name))
-    return not check.is_repeat and first is not None and first.outcome is not State.SUCCEEDED
+    # What ended the job's first wait for this name: a signal, whose outcome is `SUCCEEDED`, or a timeout.
+    ending = read_signal(extended(previews(store)), id, wait_name(name))
+    return not check.is_repeat and ending is not None and ending.outcome is not State.SUCCEEDED

@@ -69,9 +69,9 @@ class Waits(Struct, frozen=True):
         return dict(found)
 
     def summary(self) -> WaitSummary:
-        """See `summarize`."""
+        """Group the waits by task and signal. A task's ten most awaited signals have a group each, and the rest share one."""
         keys = [(wait.task, wait.signal) for wait in self.waits]
-        named: defaultdict[str, set[str]] = defaultdict(set)
+        named: defaultdict[str, set[str]] = defaultdict(set)  # by task, the signals that get a group of their own
         for (task, signal), _ in Counter(keys).most_common():  # among equals, the longest wait is first
             if len(named[task]) < MAX_NAMES:
                 named[task].add(signal)
@@ -102,7 +102,7 @@ def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
     check_signal_name(signal)
     if signal is None:
         waits = extended(store).signal_waits(limit)
-        if not isinstance(waits, Partial):
+        if not isinstance(waits, Partial):  # a `Partial` list may lack waits, because the store examined only some jobs
             return waits
     return list(all_waits(store).where(signal=signal).waits[:limit])
 
@@ -126,6 +126,7 @@ def awaits(store: Store, job: JobRow, signal: str | None) -> bool:
     steps = flows.steps(job.id)
     cancelled = cancelled_waits(link.name for link in steps)
     waits = (link for link in reversed(steps) if split_name(link.name)[1] == SIGNAL and link.name not in cancelled)
+    # A wait is still open if neither its signal nor its timeout is stored.
     return any(signal in (None, *names_of(flows, wait)) and read_signal(flows, job.id, wait.name) is None for wait in waits)
 
 

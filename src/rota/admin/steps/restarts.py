@@ -30,7 +30,7 @@ def check_step(store: Store, ids: Sequence[str], step: str, only: Collection[Sta
     flows = extended(store, needs="retry_keeping_signals" if keep_signals else "retry_from")
     for job in previews(store).get([id for id in ids if is_id(id)]):
         if _is_eligible(job, only):
-            _forgotten(flows, job.id, step)
+            _forgotten(flows, job.id, step)  # raises if the job lacks the step
 
 
 def _retry(
@@ -38,8 +38,8 @@ def _retry(
 ) -> Changed:
     """Retry one job from the step.
 
-    A job saves steps and items only while it runs, so the plan stays valid unless the job is claimed meanwhile. In that case
-    the store returns `None`, and the loop reads the job again.
+    The plan lists the steps and the stream items to drop. A job saves those only while it runs, so the plan stays valid unless
+    the job is claimed meanwhile. In that case the store returns `None`, and the loop reads the job again.
     """
     retry = store.retry_keeping_signals if keep_signals else store.retry_from
     while rows := store.get([id]):
@@ -56,6 +56,7 @@ def _is_eligible(job: JobRow, only: Collection[State]) -> bool:
 
 
 def _forgotten(store: ExtendedStore, id: str, step: str) -> list[Link]:
+    """Return the saved steps that a retry from `step` drops. Raises `ConfigError` if the job has not saved that step."""
     links = extended(previews(store)).steps(id)
     if not (found := forgotten(links, step)):
         raise unknown_step(id, links, step)
@@ -64,8 +65,9 @@ def _forgotten(store: ExtendedStore, id: str, step: str) -> list[Link]:
 
 def _items(store: ExtendedStore, id: str) -> Iterator[tuple[Link, str | None]]:
     """Yield the items of a job's streams, each with the step that emitted it."""
-    for last in store.last_items(id):
-        after = 0
-        while page := store.links(id, _PAGE, last.name, (last.name, after)):
+    for last_item in store.last_items(id):  # one for each stream
+        stream = last_item.name
+        after = 0  # the number of the last item that was read
+        while page := store.links(id, _PAGE, stream, (stream, after)):
             yield from ((item, decode_item(item.result).step) for item in page if item.result is not None)
             after = page[-1].n

@@ -1,4 +1,8 @@
-"""What a retry from a step would repeat and keep, for its confirmation."""
+"""What a retry from a step would repeat and keep, for its confirmation.
+
+The retry forgets that step and all later ones, so the job runs them again. A gather is a step that enqueues other jobs and
+waits for them.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +26,9 @@ class RetryPlan(Struct, frozen=True):
     job: JobRow
     step: str
     again: list[SavedStep]
-    """The steps that are forgotten.
+    """The steps that are forgotten, and so run again.
 
-    Like any retry, this retry also forgets an earlier signal that was rejected, or whose timeout the task did not catch.
+    They include an earlier wait whose signal was rejected, or whose timeout the task did not catch. Any retry forgets those.
     """
     kept: list[SavedStep]
     repaired: list[SavedStep]
@@ -35,7 +39,11 @@ class RetryPlan(Struct, frozen=True):
     """The names of the signals that are forgotten with their steps, unless the retry keeps them."""
 
     def effects(self, keep_signals: bool = False) -> list[tuple[str, str]]:
-        """Return what happens to each step. Beyond the first `MAX_STEPS`, only gathers and signals are listed."""
+        """Return the name of each step in `repaired` and in `again`, with what happens to that step.
+
+        Beyond the first `MAX_STEPS` of `again`, only gathers and waits for a signal or message are listed, and only if they
+        have no error. A last entry counts the steps that are left out.
+        """
         effects = [
             (step.name, f"is kept, but retries its {_jobs(step.jobs.failed)} that did not succeed")
             for step in self.repaired
@@ -46,8 +54,10 @@ class RetryPlan(Struct, frozen=True):
             for at, step in enumerate(self.again)
             if at < MAX_STEPS or ((step.kind == "gather" or step.receives) and not step.error)
         ]
-        kept = self.signals if keep_signals else ()
-        effects += [(step.name, _effect(step, step.name in self.once, step.name in kept)) for step in shown]
+        kept_signals = self.signals if keep_signals else ()
+        effects += [
+            (step.name, _effect(step, once=step.name in self.once, is_kept=step.name in kept_signals)) for step in shown
+        ]
         if len(shown) < len(self.again):
             effects.append((f"{len(self.again) - len(shown):,} more", "run again"))
         return effects
@@ -71,35 +81,39 @@ def retry_plan(store: Store, job: JobRow, step: str) -> RetryPlan:
     flows = extended(previews(store), needs="retry_from")
     if job.state is State.RUNNING:
         raise MoveRefused(f"job {job.id} is running, so it cannot be retried: cancel it first, or wait for it")
+    # `links` has the job's steps and Rota's internal marks on them. `listed_links`, below, leaves the marks out.
     links = flows.steps(job.id)
-    if not (names := {link.name for link in forgotten(links, step)}):
+    if not (forgotten_names := {link.name for link in forgotten(links, step)}):
         raise unknown_step(job.id, links, step)
     again: list[SavedStep] = []
     kept: list[SavedStep] = []
-    saved_links, _ = step_links(flows, job.id)
-    for link in saved_links:
+    listed_links, _ = step_links(flows, job.id)
+    for link in listed_links:
         saved = describe(flows, link)
         signal = read_signal(flows, job.id, link.name) if saved.listens and job.state.final else None
         # The failed attempts of one step are listed as one entry.
         is_already_listed = saved.kind == "attempt" and bool(again) and again[-1].name == saved.name
         if is_already_listed or saved.kind == "warning":
             continue
-        if link.name in names or (signal is not None and is_replaceable(signal, links)):
+        # `is_replaceable` is true of a rejected signal, and of a timeout that the task did not catch.
+        if link.name in forgotten_names or (signal is not None and is_replaceable(signal, links)):
             again.append(saved)
         else:
             kept.append(saved)
     once = {step.name for step in (*kept, *again) if step.jobs and flows.links(job.id, 1, step.name + AT_MOST_ONCE)}
     # A kept gather does not retry its jobs if they run at most once, or if the task has caught the gather's error.
-    settled = once | {link.name.removesuffix(CAUGHT) for link in links if link.name.endswith(CAUGHT)}
-    repaired = [step for step in kept if job.state.final and step.jobs and step.jobs.failed and step.name not in settled]
-    # Plan a retry that keeps signals, only to learn which waits are affected. Then list the waits that got their signal.
-    moves = restart(job.claim, forgotten(links, step), (), keep_signals=True).signals
-    found = (read_signal(flows, job.id, name) for name, _ in moves)
-    signals = list(dict.fromkeys(split_name(each.name)[0] for each in found if each and each.outcome is State.SUCCEEDED))
+    no_retry = once | {link.name.removesuffix(CAUGHT) for link in links if link.name.endswith(CAUGHT)}
+    repaired = [step for step in kept if job.state.final and step.jobs and step.jobs.failed and step.name not in no_retry]
+    # Plan a retry that keeps signals, only to learn the waits whose signals it would keep.
+    keepable = restart(job.claim, forgotten(links, step), items=(), keep_signals=True).signals
+    # A wait ends with a signal, whose outcome is `SUCCEEDED`, or with a timeout. Only the signals are listed.
+    endings = (read_signal(flows, job.id, wait) for wait, _ in keepable)
+    signals = list(dict.fromkeys(split_name(each.name)[0] for each in endings if each and each.outcome is State.SUCCEEDED))
     return RetryPlan(job, step, again, kept, repaired, once, signals)
 
 
 def _effect(step: SavedStep, once: bool, is_kept: bool) -> str:
+    """Describe what happens to a forgotten step. `once`: its jobs run at most once. `is_kept`: its signal is kept."""
     if (jobs := step.jobs) is not None:
         cancelled = f", and cancels the {jobs.open:,} unfinished" if jobs.open else ""
         return f"enqueues its {_jobs(jobs.total)} again{' (despite at_most_once)' if once else ''}{cancelled}"

@@ -1,4 +1,8 @@
-"""Reads a job's steps, and what it waits for."""
+"""Reads a job's steps, and what it waits for.
+
+A job's steps and dependencies are stored as `Link`s. A mark is a link that records a fact about a step, such as the type that a
+signal must have. A job's predecessor is the job before it in its sequence, or the earlier job with its debounce key.
+"""
 
 from __future__ import annotations
 
@@ -24,13 +28,13 @@ MAX_STEPS = 100
 MAX_WARNINGS = 10
 """The most warnings of a job that are shown."""
 _MAX_LINKS = 200
-"""The most links in which unfinished parents are looked for."""
+"""The most links that are read to find the unfinished jobs that a job waits for."""
 
 
 def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[SavedStep], int]:
     """Return the job's last steps in the order in which they were saved, and the number of earlier ones.
 
-    Long values are `Cut`, unless `whole` is set.
+    A long value is truncated to a `Cut`, unless `whole` is set.
     """
     if not job.claim:
         return [], 0
@@ -39,7 +43,7 @@ def steps_of(store: Store, job: JobRow, *, whole: bool = False) -> tuple[list[Sa
     shown = saved[-MAX_STEPS:]
     if whole:
         shown = [replace(step, result=whole_result(flows, step)) for step in shown]
-        flows = extended(store)
+        flows = extended(store)  # so that `describe` reads whole values too, instead of previews
     return [describe(flows, step, cancelled) for step in shown], max(0, len(saved) - MAX_STEPS)
 
 
@@ -51,7 +55,7 @@ class Marks(Struct, frozen=True):
     rejected: set[str]
     """The names of the signals that did not fit their types."""
     warnings: list[str]
-    """Where a run departed from the saved steps, oldest first, and then the warnings in the job's logs."""
+    """The warnings about runs that skipped saved steps, oldest first, then about unread messages, then those in its logs."""
 
 
 def marks_of(store: Store, job: JobRow) -> Marks:
@@ -70,7 +74,10 @@ def _logged_warnings(store: Store, job: JobRow) -> list[str]:
 
 
 def expected_types(store: Store, links: Iterable[Link]) -> dict[str, SignalType]:
-    """Return the type of each signal according to its last mark. A mark that describes no type withdraws the earlier ones."""
+    """Return the type of each signal, by name, according to the signal's last `EXPECTS` mark.
+
+    If that mark describes no type, the signal is left out, whatever its earlier marks describe.
+    """
     # The names of a signal's marks differ in a number. Sorting by length first puts the numbers in numeric order.
     marks = sorted(
         (link for link in links if split_name(link.name)[1] == EXPECTS), key=lambda link: (len(link.name), link.name)
@@ -116,26 +123,28 @@ def wait_of(store: Store, job: JobRow, now: Micros) -> Wait | None:
 def _sleep(job: JobRow, steps: list[SavedStep], now: Micros) -> Wait | None:
     """Return the sleep, or the backoff of a step, that ends nearest to the job's due time."""
     asleep = [step for step in steps if step.kind in ("sleep", "attempt") and (step.until or 0) > now and not step.cancelled]
-    first = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
-    return None if first is None else Wait(step=first.name, failed_attempt=first.attempt, error=first.error)
+    nearest = min(asleep, key=lambda step: abs((step.until or 0) - job.due), default=None)
+    return None if nearest is None else Wait(step=nearest.name, failed_attempt=nearest.attempt, error=nearest.error)
 
 
 def _wait_for_jobs(store: Store, job: JobRow, steps: list[SavedStep]) -> Wait:
     """Return the wait for the job's parents or, if none is unfinished, for the jobs of its first unfinished step."""
+    # A link's `parent` is the id of the job that it leads to. Its `outcome` is `None` until that job has finished.
     counts, links, predecessor = parents_of(store, job)
     # The first parent that had to succeed and did not.
     broken = next((link.parent for link in links if link.strict and link.outcome not in (None, State.SUCCEEDED)), None)
-    name = None
-    if counts is None or not counts.open:
+    step_name = None
+    if counts is None or not counts.open:  # `open` is the number of unfinished jobs
         for step in steps:
             if step.jobs is not None and step.jobs.open:
-                name = step.name
+                step_name = step.name
                 counts = step.jobs
                 links = extended(previews(store)).links(job.id, _MAX_LINKS, step.name)
                 break
     unfinished = list(dict.fromkeys(link.parent for link in links if link.parent and link.outcome is None))
-    ahead = None if predecessor is None or predecessor.outcome is not None else predecessor.parent
-    head = None if job.sequence is None or job.listening else extended(store).halted_job(job.sequence)
-    if head is not None:
-        return Wait(counts, name, unfinished, broken, ahead, halted_by=head.id, halt_reason=head.reason)
-    return Wait(counts, name, unfinished, broken, ahead)
+    predecessor_id = None if predecessor is None or predecessor.outcome is not None else predecessor.parent
+    # The failed job that has halted the job's sequence, if there is one.
+    halted = None if job.sequence is None or job.listening else extended(store).halted_job(job.sequence)
+    if halted is not None:
+        return Wait(counts, step_name, unfinished, broken, predecessor_id, halted_by=halted.id, halt_reason=halted.reason)
+    return Wait(counts, step_name, unfinished, broken, predecessor_id)

@@ -68,15 +68,15 @@ class Endpoint:
 @contextmanager
 def open_endpoints(source: str, target: str) -> Iterator[tuple[Endpoint, Endpoint]]:
     """Open the source, which must exist, and the target, whose missing tables are created."""
-    with open_existing(source) as store:
-        origin = Endpoint(store)
-        other = open_store(target, **as_it_is(target))
+    with open_existing(source) as source_store:
+        source_endpoint = Endpoint(source_store)
+        target_store = open_store(target, **as_it_is(target))
         try:
-            extended(other, needs="dump")
-            other.open()
-            yield origin, Endpoint(other)
+            extended(target_store, needs="dump")  # raises `NotSupported` if the store lacks that method
+            target_store.open()
+            yield source_endpoint, Endpoint(target_store)
         finally:
-            other.close()
+            target_store.close()
 
 
 @contextmanager
@@ -84,7 +84,7 @@ def open_existing(url: str) -> Iterator[Store]:
     """Open a store that must already exist."""
     store = open_store(url, **as_it_is(url))
     try:
-        extended(store, needs="dump")
+        extended(store, needs="dump")  # raises `NotSupported` if the store lacks that method
         if not store.there():
             raise StoreError(f"there is no Rota store at {store.url}{_not_found_hint(store.url)}")
         store.open()

@@ -60,14 +60,17 @@ def check(source: Endpoint, target: Endpoint) -> TransferLock | None:
 
 
 def check_distinct(target: Endpoint, lock: TransferLock) -> None:
-    """Raise if the target has the source's lock, which means that both URLs refer to the same store."""
+    """Raise if both URLs refer to the same store. The target then has this transfer's lock with `leaving` set, as a source."""
     found = target.store.sealed()
     if found is not None and found.id == lock.id and found.leaving:
         raise ConfigError(f"source and target are the same store, {target.location}: name another one to move to")
 
 
 def check_no_new_jobs(source: Endpoint, target: Endpoint) -> None:
-    """Raise if the target received jobs of its own just before it was locked. Jobs copied by another run are fine."""
+    """Raise if the target received jobs of its own just before it was locked.
+
+    A job that the source has too is not the target's own: another run of this transfer has copied it.
+    """
     newest = [row.id for row in target.store.find(Filter(), _SAMPLE_SIZE)]
     if len(source.store.get(newest)) < len(newest):
         _raise_not_empty(target)
@@ -115,7 +118,10 @@ def _locked_target_reason(lock: TransferLock) -> str:
 
 
 def _check_features(source: Endpoint, target: Endpoint) -> None:
-    """Raise if a job uses a feature that the target would drop. Reads the jobs only if the target lacks one."""
+    """Raise if the source uses a feature that the target would drop.
+
+    The source's jobs are read only if the target lacks one of the `_FEATURES`.
+    """
     if not implements(target.store, "load_stored_schedules") and extended(source.store).schedule_keys(1):
         raise NotSupported(f"{target.location} does not support stored schedules: move to another store, or delete them first")
     if not implements(target.store, "load_keys") and extended(source.store).list_keys(1):

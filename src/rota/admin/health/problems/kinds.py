@@ -18,7 +18,7 @@ from rota.model import (
 )
 
 _MAX_LISTED = 10
-"""The most names that one message lists."""
+"""The number of names after which a message cuts a long list."""
 
 
 MAX_DEPLOY_DURATION: Micros = 3600 * SECOND
@@ -26,13 +26,13 @@ MAX_DEPLOY_DURATION: Micros = 3600 * SECOND
 RECENT: Micros = 900 * SECOND
 """The period by which a task's failure rate and a queue's growth are judged."""
 MAX_TRENDS = 10
-"""The most queues that are examined one by one."""
+"""The most queues whose history is examined for a trend. It also bounds some small samples of jobs."""
 MAX_ONE_BY_ONE = 50
 """The most sequences, crashing jobs or tasks with a long wait that are examined one by one."""
 
 
 class Subject(Enum):
-    """What a kind of problem concerns, which decides who reports it."""
+    """What a kind of problem concerns, which decides who reports it. It is unrelated to `Problem.subject`."""
 
     DEPLOYMENT = auto()
     """Reported by every check, and by the metrics."""
@@ -49,7 +49,7 @@ class ProblemKind(StrEnum):
 
     _subject: Subject
 
-    # A member is declared as its name, or as its name and its subject. Its value is the name alone.
+    # A member is declared as a string, optionally followed by a `Subject`. The member's value is only the string.
     def __new__(cls, name: str, subject: Subject = Subject.DEPLOYMENT) -> Self:
         kind = str.__new__(cls, name)
         kind._value_, kind._subject = name, subject
@@ -90,7 +90,7 @@ class ProblemKind(StrEnum):
     EXPIRING = "expiring", Subject.JOBS
     """Many of a task's jobs expire before they start."""
     CRASHING = "crashing", Subject.JOBS
-    """A job kills its workers: several were lost with it, and the last had no other job."""
+    """A job kills its workers: several workers died while they had it, and the last of them had no other job."""
     THROTTLED = "throttled", Subject.JOBS
     """A task's jobs keep raising `Snooze` with `limit`, so they neither succeed nor fail."""
     BACKLOG = "backlog", Subject.JOBS
@@ -137,9 +137,10 @@ class Problem(Struct, frozen=True, repr_omit_defaults=True):
     """A problem found by a health check."""
 
     trouble: ProblemKind
+    """The kind of problem."""
     text: str
     jobs: int = 0
-    """An upper bound on the number of affected jobs. A call of a batch that hangs counts as one."""
+    """An upper bound on the number of affected jobs. A hung batch counts as one job, however many items it has."""
     warning: StoreWarning | None = None
     """The name of the store's warning, if the store provides one."""
     task: str | None = None
@@ -191,7 +192,8 @@ def ignored_names(ignore: str | Iterable[str]) -> frozenset[str]:
 
 
 def join_names(names: Sequence[str]) -> str:
-    """
+    """Join names for a message. If at least two names follow the first ten, they are only counted.
+
     >>> join_names(["a", "b"]), join_names([str(number) for number in range(60)])
     ('a, b', '0, 1, 2, 3, 4, 5, 6, 7, 8, 9 and 50 others')
     """

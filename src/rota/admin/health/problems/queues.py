@@ -1,4 +1,8 @@
-"""`unserved-queue`, `waiting`, `paused` and `backlog`: due jobs that do not start."""
+"""`unserved-queue`, `waiting`, `paused` and `backlog`: due jobs that do not start.
+
+A queue's depth is its number of queued and held jobs. `depths` are recent samples of that number, one for each minute.
+A wait limit, from `WaitLimits`, is how long a due job may wait before it is reported.
+"""
 
 from __future__ import annotations
 
@@ -45,7 +49,9 @@ def growing_backlog(queue: str, waiting: int, depths: Sequence[int]) -> list[Pro
 
 
 def is_draining(waiting: int, depths: Sequence[int]) -> bool:
-    """Return whether a backlog is smaller than it was on average since its oldest job became due.
+    """Return whether a backlog of `waiting` jobs is smaller than the average of `depths`.
+
+    `depths` are the recent samples that were taken after the backlog's oldest job became due.
 
     >>> [is_draining(90, depths) for depths in ([120, 89], [90, 90], [50, 100], [])]
     [True, False, False, False]
@@ -65,7 +71,10 @@ def ends_soon(waiting: int, started: int, span: Micros, limit: Micros) -> bool:
 
 
 def is_held_back(count: Count, counts: Iterable[Count]) -> bool:
-    """Return whether a limit holds the first of a task's due jobs in a queue. Workers hold jobs as they reach them."""
+    """Return whether the jobs of `count` are held by a concurrency or rate limit, or wait behind a held job of their task.
+
+    A job becomes held only when a worker reaches it. So the queued jobs behind a held job wait for the limit too.
+    """
     return any(
         (each.queue, each.task, each.state) == (count.queue, count.task, State.HELD) and each.oldest <= count.oldest
         for each in counts
@@ -73,15 +82,13 @@ def is_held_back(count: Count, counts: Iterable[Count]) -> bool:
 
 
 def unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow], limits: WaitLimits, now: Micros) -> list[Problem]:
-    late = {count.queue for count in waiting if now - count.oldest >= limits.without_worker(count.queue)}
+    """Report each queue with due jobs that no live worker serves. If no worker is alive, the queues share one problem."""
+    late_queues = {count.queue for count in waiting if now - count.oldest >= limits.without_worker(count.queue)}
     if waiting and not live:
         names = join_names(sorted({repr(count.queue) for count in waiting}))
         text = f"no worker is alive, and jobs wait on {names}: start one with rota worker"
-        return [
-            Problem(
-                ProblemKind.UNSERVED_QUEUE, text, sum(count.jobs for count in waiting), severity=Severity.of(outage=bool(late))
-            )
-        ]
+        total = sum(count.jobs for count in waiting)
+        return [Problem(ProblemKind.UNSERVED_QUEUE, text, total, severity=Severity.of(outage=bool(late_queues)))]
     served = {queue for queue in {count.queue for count in waiting} if any(worker.serves(queue) for worker in live)}
     jobs: dict[str, int] = {}
     for count in waiting:
@@ -93,7 +100,7 @@ def unserved_queues(waiting: Sequence[Count], live: Sequence[WorkerRow], limits:
             f"no live worker serves queue {queue!r}: {unserved_remedy(queue, live)}",
             number,
             queue=queue,
-            severity=Severity.of(outage=queue in late),
+            severity=Severity.of(outage=queue in late_queues),
         )
         for queue, number in sorted(jobs.items())
     ]
@@ -124,10 +131,11 @@ def long_waits(
     excused: Container[tuple[str, str]],
     capped: Container[str],
 ) -> list[Problem]:
-    """Report the jobs that have waited longer than their queue's limit.
+    """Report the jobs that have waited longer than their queue's wait limit.
 
-    `locked` has the due times of the jobs that open transactions have locked, by queue and task. The queues and tasks in
-    `excused` get only a warning. `capped` has the queues to which a worker gives only some of its slots.
+    `locked` has the due times of the jobs that open transactions have locked, by queue and task.
+    `excused` has the pairs of queue and task that get only a warning.
+    `capped` has the queues to which a worker gives only some of its slots.
     """
     found = []
     for count in waiting:
@@ -155,46 +163,49 @@ def excused_waits(
 ) -> set[tuple[str, str]]:
     """Return the queue and task of each `late` count that deserves only a warning.
 
-    The queue's backlog must be shrinking. In addition, the jobs must start soon, or wait on purpose: for a limit, or behind
-    jobs of a higher priority.
+    `late` has those of the `counts` that are past their wait limit. A count is excused only if its queue's backlog is
+    shrinking. In addition, its jobs must start soon, or wait on purpose: for a concurrency or rate limit, or behind jobs of a
+    higher priority.
     """
     if not supports(store, Feature.HISTORY):
         return set()
-    # By queue, the start of its longest wait. That count is sorted last, so it overwrites the queue's other entries.
-    since = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
+    # The counts are sorted newest first, so each queue's entry ends up with the earliest due time.
+    oldest_by_queue = {count.queue: count.oldest for count in sorted(late, key=lambda count: -count.oldest)}
     excused: list[Count] = []
-    for queue, oldest in islice(since.items(), MAX_TRENDS):
-        waiting = sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD))
-        points = _minutes(store, queue, oldest, now)
-        if not is_draining(waiting, _depths(points)):
+    for queue, oldest in islice(oldest_by_queue.items(), MAX_TRENDS):
+        depth = sum(count.jobs for count in counts if count.queue == queue and count.state in (State.QUEUED, State.HELD))
+        points = _minutes(store, queue, since=oldest, now=now)
+        if not is_draining(depth, _depths(points)):
             continue
-        own = [count for count in late if count.queue == queue]
+        late_in_queue = [count for count in late if count.queue == queue]
         started = sum(point.activity.attempts - point.activity.released - point.activity.lost for point in points)
-        if ends_soon(waiting, started, len(points) * MINUTE, limits.of(queue) or 0):
-            excused += own
+        if ends_soon(depth, started, span=len(points) * MINUTE, limit=limits.of(queue) or 0):
+            excused += late_in_queue
         else:
-            excused += [count for count in own if is_held_back(count, counts)]
-            excused += _outranked(store, [count for count in own if count not in excused])
+            excused += [count for count in late_in_queue if is_held_back(count, counts)]
+            excused += _outranked(store, [count for count in late_in_queue if count not in excused])
     # A task has a count for each state, and is excused only if all its late counts are.
     unexcused = {(each.queue, each.task) for each in set(late) - set(excused)}
     return {(each.queue, each.task) for each in late} - unexcused
 
 
 def _outranked(store: Store, late: Sequence[Count]) -> list[Count]:
-    """Return the `late` counts whose oldest job has a lower priority than the default, or than the running jobs.
+    """Return the `late` counts whose oldest job has a lower priority than the default, or than every running job.
 
-    All the counts are of one queue.
+    All the counts are of one queue. Only a sample of that queue's running jobs is compared.
     """
     view = previews(store)
     running = view.find(Filter((State.RUNNING,), queue=late[0].queue), MAX_TRENDS) if late else []
-    ahead = max(0, min((job.priority for job in running), default=0))
-    return [count for count in late[:MAX_ONE_BY_ONE] if (job := oldest_job(view, count)) is not None and job.priority < ahead]
+    lowest_running = min((job.priority for job in running), default=0)
+    cutoff = max(0, lowest_running)  # 0 is the default priority
+    return [count for count in late[:MAX_ONE_BY_ONE] if (job := oldest_job(view, count)) is not None and job.priority < cutoff]
 
 
 def _minutes(store: Store, queue: str, since: Micros, now: Micros) -> list[history.Point]:
     """Return a point for each of a queue's last 15 whole minutes that began after `since` and had a live worker."""
-    points = history.series(store, RECENT / SECOND, None, queue, None, now).points[:-1]
-    return [point for point in points if point.depth is not None and point.at > since]
+    series = history.series(store, since=RECENT / SECOND, step=None, queue=queue, task=None, now=now)
+    whole_minutes = series.points[:-1]  # the last point is the current minute
+    return [point for point in whole_minutes if point.depth is not None and point.at > since]
 
 
 def _depths(points: Sequence[history.Point]) -> list[int]:
@@ -202,17 +213,18 @@ def _depths(points: Sequence[history.Point]) -> list[int]:
 
 
 def growing_backlogs(store: Store, counts: Sequence[Count], now: Micros) -> list[Problem]:
+    """Report the growing backlogs. Only the largest queues in which an unpaused job has waited two minutes are examined."""
     pauses = store.pauses()
     paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
     due = since_resume(
         [count for count in counts if count.state in (State.QUEUED, State.HELD)], resume_times(store, pauses, now)
     )
-    late = {count.queue for count in due if not is_paused(count, paused) and has_backlog(count.oldest, now)}
-    waiting = Counter[str]()
+    late_queues = {count.queue for count in due if not is_paused(count, paused) and has_backlog(count.oldest, now)}
+    jobs_by_queue = Counter[str]()  # stays at zero for a queue that is not late
     for count in due:
-        waiting[count.queue] += count.jobs if count.queue in late else 0
+        jobs_by_queue[count.queue] += count.jobs if count.queue in late_queues else 0
     found = []
-    backlogs = Counter({queue: jobs for queue, jobs in waiting.items() if jobs > 0})
+    backlogs = Counter({queue: jobs for queue, jobs in jobs_by_queue.items() if jobs > 0})
     for queue, jobs in backlogs.most_common(MAX_TRENDS):
-        found += growing_backlog(queue, jobs, _depths(_minutes(store, queue, 0, now)))
+        found += growing_backlog(queue, jobs, _depths(_minutes(store, queue, since=0, now=now)))
     return found

@@ -1,4 +1,8 @@
-"""`schedule` and `stopped-schedule`: runs that are not enqueued, or that one endless job keeps from succeeding."""
+"""`schedule` and `stopped-schedule`: runs that are not enqueued, or that one endless job keeps from succeeding.
+
+A declared schedule is in an app's code, and a stored schedule was saved at run time. The state of either is a `ScheduleRow`.
+A `ScheduleKey` is a schedule's task and name. It is unrelated to `job.key`, which is a job's unique key.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,7 @@ from rota.tasks.schedules.registry import ScheduleRegistry
 _MAX_DELAY: Micros = 3_600 * SECOND
 """How long a job that is retried or snoozes may keep its schedule from running."""
 _CLOCK_TOLERANCE: Micros = 60 * SECOND
-"""How much later than a job's time the success of the previous run may be dated."""
+"""A success that is dated up to this long after a run's time may still be the success of the previous run."""
 
 _MAX_EXAMINED = 50
 """The most jobs that are examined with a separate read each, and the most jobs that are read of one task."""
@@ -42,29 +46,31 @@ def find_stopped_schedules(
     now: Micros,
 ) -> list[Problem]:
     """Return a problem for each declared or stored schedule that a hung, retrying or snoozing job has stopped."""
-    sleeping = {count.task for count in counts if count.state is State.SCHEDULED}
-    if not (hung or retrying or sleeping):
+    sleeping_tasks = {count.task for count in counts if count.state is State.SCHEDULED}
+    if not (hung or retrying or sleeping_tasks):
         return []
     view = previews(store)
     _, declared_rows = store.schedules(now)
     declared = {(row.task, row.name): row for row in declared_rows}
-    scheduled = {task for task, _ in declared} | {task for task, streak in streaks.items() if streak.schedules}
-    lingering = _lingering_jobs(store, retrying, sleeping & scheduled, now)
+    periodic_tasks = {task for task, _ in declared} | {task for task, streak in streaks.items() if streak.schedules}
+    lingering = _lingering_jobs(store, retrying, sleeping_tasks & periodic_tasks, now)
     # By schedule: the suspect job, the time since which it may have stopped the schedule, and whether the job is a run of that
     # schedule.
     suspects: dict[ScheduleKey, tuple[JobRow, Micros, bool]] = {}
-    for job in sorted([*hung, *lingering], key=lambda job: (job.task not in scheduled, job.id))[:_MAX_EXAMINED]:
+    periodic_first = sorted([*hung, *lingering], key=lambda job: (job.task not in periodic_tasks, job.id))
+    for job in periodic_first[:_MAX_EXAMINED]:
         if (run := SCHEDULE.read(whole_call(view, job).context)) is not None:
             name, scheduled_at = run
             suspects.setdefault((job.task, name), (job, scheduled_at, True))
-        elif job.key is not None:  # a job that was enqueued by hand may hold the key of its task's schedule
-            for key in (key for key in declared if key[0] == job.task):
-                suspects.setdefault(key, (job, job.created_at, False))
-    others = [key for key in suspects if key not in declared]
-    rows = declared | {each.key: each.state for each in (extended(store).stored_schedules(others) if others else ())}
+        elif job.key is not None:  # a job that was enqueued by hand may hold the unique key that a schedule's runs need
+            for schedule in (schedule for schedule in declared if schedule[0] == job.task):
+                suspects.setdefault(schedule, (job, job.created_at, False))
+    undeclared = [schedule for schedule in suspects if schedule not in declared]
+    stored = extended(store).stored_schedules(undeclared) if undeclared else ()
+    rows = declared | {each.key: each.state for each in stored}
     found = []
-    for key, (job, since, is_run) in suspects.items():
-        row = rows.get(key)
+    for schedule, (job, since, is_run) in suspects.items():
+        row = rows.get(schedule)
         if row is None:
             continue
         ids = [id for _, id in last_runs(row)]
@@ -73,12 +79,14 @@ def find_stopped_schedules(
         states = {each.id: each.state for each in view.get(ids)}
         streak = streaks.get(job.task)
         if is_run:
-            success = 0 if streak is None else streak.schedules.get(row.name, 0)
+            last_success = 0 if streak is None else streak.schedules.get(row.name, 0)
         elif streak is None or any(at > since and id in states for at, id in last_runs(row)):
-            continue  # nothing shows that this job's key has kept a run out
+            # The task has no recorded attempts, or a later run got a job of its own.
+            # So nothing shows that this job's unique key has kept a run out.
+            continue
         else:
-            success = streak.last_success
-        if has_stopped(row, job, since, states, success):
+            last_success = streak.last_success
+        if has_stopped(row, job, since, states, last_success):
             found.append(stopped_schedule(row, job, since, now))
     return found
 
@@ -94,7 +102,7 @@ def _lingering_jobs(store: Store, retrying: Sequence[JobRow], tasks: Collection[
 
 
 def is_lingering(job: JobRow, now: Micros) -> bool:
-    """Return whether a job with a key or a sequence is an hour old and has been retried or snoozed.
+    """Return whether a job with a unique key or a sequence is an hour old and has been retried or snoozed.
 
     A job that waits for other jobs or for a signal does not count.
     """
@@ -110,14 +118,17 @@ def has_stopped(row: ScheduleRow, job: JobRow, since: Micros, states: Mapping[st
     """Return whether this job has stopped the schedule.
 
     It has if runs have become due after `since`, and none of them has succeeded or can succeed while this job goes on.
+    A paused schedule does not count as stopped.
 
-    `states` has the state of each of the schedule's last runs whose job is stored. If `job` holds a key, a missing run was
-    skipped. Otherwise a missing run may have succeeded and been pruned.
+    `states` has the state of each of the schedule's last runs whose job still exists, by job id. `last_success` is the last
+    success that workers have recorded for the schedule or, if `job` is not one of its runs, for the task.
     """
-    later = [states.get(id) for at, id in last_runs(row) if at > since]
-    if row.paused or not later or last_success > since + _CLOCK_TOLERANCE or State.SUCCEEDED in later:
+    later_states = [states.get(id) for at, id in last_runs(row) if at > since]
+    if row.paused or not later_states or last_success > since + _CLOCK_TOLERANCE or State.SUCCEEDED in later_states:
         return False
-    return job.key is not None or None not in later
+    # `None` stands for a run without a job. If `job` holds a unique key, that run was skipped.
+    # Otherwise that run may have succeeded and been pruned.
+    return job.key is not None or None not in later_states
 
 
 def stopped_schedule(row: ScheduleRow, job: JobRow, since: Micros, now: Micros) -> Problem:
@@ -140,13 +151,16 @@ def stopped_schedule(row: ScheduleRow, job: JobRow, since: Micros, now: Micros) 
 def still_declared(
     keys: Iterable[ScheduleKey], own: Mapping[ScheduleKey, str], live: Sequence[WorkerRow], declarations: Sequence[Declaration]
 ) -> set[ScheduleKey]:
-    """Return the schedules in `keys` that a live worker declares. While no worker is alive, the latest worker counts.
+    """Return the schedules in `keys` that the current workers, or in some cases the caller's app, still declare.
 
-    `own` has the queues of the caller's schedules. The caller's code may be outdated, so its schedule counts only if none of
-    those workers serves the schedule's queue. That queue may belong to another app, whose workers are down.
+    The current workers are the live ones. While none is alive, the worker with the latest declaration stands in for them. If
+    there is no declaration either, all `keys` are returned.
+
+    `own` maps each schedule of the caller's app to its queue. The caller's code may be outdated, so such a schedule counts only
+    if no current worker serves its queue. An unserved queue may belong to a separate app, whose workers are down.
     """
-    ids = {worker.id for worker in live}
-    current = [each for each in declarations if each.worker.id in ids]
+    live_ids = {worker.id for worker in live}
+    current = [each for each in declarations if each.worker.id in live_ids]
     if not live:
         if not declarations:
             return set(keys)
@@ -164,10 +178,10 @@ def overdue_schedules(
     limits: WaitLimits,
     now: Micros,
 ) -> list[Problem]:
-    """Report each overdue or new schedule.
+    """Report the overdue schedules and, if no worker is alive, the new ones: those that are `declared` but have no row yet.
 
-    While workers are alive, two cases are not reported. An undeclared schedule may have been removed, and a new schedule may be
-    about to start.
+    While workers are alive, a new schedule is not reported, because it may be about to start. An overdue schedule is then
+    reported only if it is `declared`, because any other may have been removed.
     """
     rows = {(row.task, row.name): row for row in schedules}
 
@@ -178,8 +192,9 @@ def overdue_schedules(
     found = []
     for key, row in rows.items():
         if overdue(row, now) and (not live or key in declared):
-            # Without the app's code, a schedule that was removed cannot be told from one that is missed.
-            missed = (key in declared or not declared) and now - row.next_at >= limits.without_worker(queues.get(key, ""))
+            # Without the app's code, `declared` is empty. A removed schedule then cannot be told from a missed one.
+            may_be_current = key in declared or not declared
+            missed = may_be_current and now - row.next_at >= limits.without_worker(queues.get(key, ""))
             found.append(problem(*key, f"due {ago(row.next_at, now)}", outage=missed))
     return found + [problem(*key, "new", outage=False) for key in sorted(declared) if not live and key not in rows]
 
@@ -223,7 +238,7 @@ def current_schedules(
 ) -> set[ScheduleKey]:
     """Return the schedules among `rows` and in the `registry` that no deploy has removed.
 
-    A stored row that is not overdue is always returned, because its removal would have no effect yet.
+    A schedule whose row is not overdue is always returned, because its removal would have no effect yet.
     """
     own = own_queues(registry)
     live = [worker for worker in workers if worker.lease_until > now and not worker.crashed]

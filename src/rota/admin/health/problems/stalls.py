@@ -34,8 +34,10 @@ _CONFIRM_AFTER = 0.5
 def stalled_workers(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
     """Return the workers that have claimed nothing for a minute, despite free slots and due jobs that they could run.
 
-    Reads nothing unless a job has been due for that long. A stall is confirmed by a second reading, because a job that was
-    just requeued, committed or freed by its limit keeps an earlier due time.
+    Reads nothing unless a job has been due for that long.
+
+    A job that was just requeued, committed or freed by its limit keeps an earlier due time, so it looks overdue before any
+    worker could claim it. A stall is therefore confirmed by a second reading.
     """
     if not (first := _read_stalls(store, counts, workers, now)):
         return []
@@ -45,9 +47,9 @@ def stalled_workers(store: Store, counts: Sequence[Count], workers: Sequence[Wor
 
 
 def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[WorkerRow], now: Micros) -> list[Stall]:
-    """Narrow down the workers, with the cheapest reads first."""
+    """Return the stalls that one reading shows. Workers are ruled out in stages, with the cheapest reads first."""
     overdue = overdue_counts(counts, now)
-    if not suspects(overdue, workers, {}, now):
+    if not suspects(overdue, workers, running={}, now=now):  # at first, assume that every slot is free
         return []
     running, in_queue = Counter[str](), Counter[tuple[str, str]]()
     for row in store.unfinished():
@@ -55,14 +57,15 @@ def _read_stalls(store: Store, counts: Sequence[Count], workers: Sequence[Worker
             running[row.worker] += row.jobs
             in_queue[row.worker, row.queue] += row.jobs
     # The items of a batch call share one slot. That matters only if some worker has more than one job.
-    slots = running_jobs(store).slots(running) if any(jobs > 1 for jobs in running.values()) else running
-    if not suspects(overdue, workers, slots, now):
+    used_slots = running_jobs(store).slots(running) if any(jobs > 1 for jobs in running.values()) else running
+    if not suspects(overdue, workers, used_slots, now):
         return []
-    found = suspects(_claimable(store, overdue, now), workers, slots, now)
+    found = suspects(_claimable(store, overdue, now), workers, used_slots, now)
     found = [replace(stall, waiting=_below_cap(stall, in_queue)) for stall in found]
     found = [each for each in found if each.waiting and not _is_at_work(store, each.worker.id, running[each.worker.id], now)]
-    finishing = {row.worker for row in store.flow(STALLED_AFTER, now)} if found else set()
-    return [stall for stall in found if stall.worker.id not in finishing]
+    # A worker that has finished a job in the last minute is not stalled either.
+    recent_finishers = {row.worker for row in store.flow(STALLED_AFTER, now)} if found else set()
+    return [stall for stall in found if stall.worker.id not in recent_finishers]
 
 
 def _below_cap(stall: Stall, running: Counter[tuple[str, str]]) -> list[Count]:
@@ -75,7 +78,11 @@ def _below_cap(stall: Stall, running: Counter[tuple[str, str]]) -> list[Count]:
 
 
 def _claimable(store: Store, overdue: Sequence[Count], now: Micros) -> list[Count]:
-    """Leave out jobs that are paused or were just resumed, and jobs that an open transaction has locked."""
+    """Return the `overdue` counts that a worker could claim from.
+
+    A count is left out if its jobs are paused or were just resumed. It is also left out if an open transaction has locked a job
+    of its queue and task that has been due at least as long as the count's oldest job.
+    """
     paused = store.paused(now).queues
     counts = overdue_counts(since_resume(overdue, resume_times(store, store.pauses(), now)), now)
     locked = extended(store).locked_jobs()
@@ -94,12 +101,18 @@ def _is_at_work(store: Store, worker: str, running: int, now: Micros) -> bool:
 
 
 def overdue_counts(counts: Sequence[Count], now: Micros) -> list[Count]:
-    """Return the counts whose oldest job has been due for a minute. Scheduled ones count, since workers promote them."""
+    """Return the counts whose oldest job has been due for a minute.
+
+    Scheduled jobs are included, because a due job stays `scheduled` until a worker promotes it to `queued`.
+    """
     return [count for count in counts if count.state in (State.QUEUED, State.SCHEDULED) and now - count.oldest >= STALLED_AFTER]
 
 
 def suspects(overdue: Sequence[Count], workers: Sequence[WorkerRow], running: Mapping[str, int], now: Micros) -> list[Stall]:
-    """Return the workers that are stalled unless they claimed in the last minute. `running` counts jobs by worker id."""
+    """Return a possible stall for each live worker that is a minute old, has a free slot, and could run an `overdue` job.
+
+    `running` has the number of slots in use, by worker id. The caller must still rule out the workers that claimed recently.
+    """
     found = []
     for worker in workers:
         free = worker.concurrency - running.get(worker.id, 0)

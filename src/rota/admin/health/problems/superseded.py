@@ -40,8 +40,8 @@ def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
     superseded = {job.id: job for job in cancelled if job.superseded_by is not None}
     if not superseded:
         return []
-    types = extended(store).error_types(list(superseded))
-    times = extended(store).failure_times(list(superseded))
+    error_types = extended(store).error_types(list(superseded))
+    failed_at = extended(store).failure_times(list(superseded))
     predecessors: dict[str, list[JobRow]] = {}
     for job in superseded.values():
         predecessors.setdefault(job.superseded_by or "", []).append(job)
@@ -55,16 +55,17 @@ def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
         while pending:
             job = pending.pop()
             pending += predecessors.get(job.id, ())
-            if types.get(job.id) and job.id in times:
-                failures.append(FailedJob(job.id, job.task, job.queue, times[job.id], types[job.id], ""))
+            if error_types.get(job.id) and job.id in failed_at:
+                failures.append(FailedJob(job.id, job.task, job.queue, failed_at[job.id], error_types[job.id], error=""))
         if failures:
             chains.append(Chain(failures, successor))
     return chains
 
 
 def _is_settled(successor: JobRow) -> bool:
+    """Return whether the successor has succeeded, or was cancelled for another reason than being superseded or expiring."""
     if successor.state is State.CANCELLED:
-        # It may have been superseded in turn since the cancelled jobs were read.
+        # The successor may itself have been superseded after the caller read the cancelled jobs.
         return successor.superseded_by is None and not successor.expired
     return successor.state is State.SUCCEEDED
 
@@ -72,7 +73,10 @@ def _is_settled(successor: JobRow) -> bool:
 def hidden_cancellations(
     store: Store, recent: Mapping[str, Activity], totals: Mapping[str, Activity], since: Micros
 ) -> list[JobRow]:
-    """Return the latest cancelled jobs of the tasks that have `recent` retries and no success since the time `since`."""
+    """Return the latest cancelled jobs of the tasks that have `recent` retries and no success since the time `since`.
+
+    This finds superseded jobs that newer cancellations have pushed out of the caller's bounded list of cancelled jobs.
+    """
     suspects = [
         task for task, activity in recent.items() if activity.retried and totals.get(task, activity).last_success < since
     ]
@@ -83,7 +87,7 @@ def hidden_cancellations(
 
 
 def with_message(store: Store, job: FailedJob) -> FailedJob:
-    """Add the error message of a superseded job, whose reason names only its successor."""
+    """Return a superseded job with the error message of its last attempt. The job's own `reason` names only its successor."""
     attempts, _ = extended(store).last_attempts(job.id, 1)
     if not attempts or attempts[-1].failure is None:
         return job

@@ -26,8 +26,8 @@ Name = tuple[str, str]
 
 
 def unscoped_names(store: Store, now: Micros) -> list[Problem]:
-    """Report the keys and schedules that have no tenant but may belong to one. Only the project knows the owner."""
-    since = None
+    """Report the keys and schedules that have no tenant but may belong to one. Rota cannot tell which tenant that is."""
+    since = None  # when the store first recorded tenants
     with suppress(StoreError):  # a database role may lack the grant
         since = tenants_since(store)
     if since is None:
@@ -40,7 +40,8 @@ def _old_keys(store: Store, since: Micros, now: Micros) -> list[Problem]:
         return [(key.task, key.key) for key in extended(store).list_keys(_NAMES_AT_ONCE, after)]
 
     tasks = set()
-    for names in _without_tenant(read, after=(NO_TASK, "~")):  # the keys of requests have no task
+    # Start after the keys of requests. They are stored under `NO_TASK`, which sorts first, and they are not unique keys.
+    for names in _without_tenant(read, after=(NO_TASK, "~")):
         tasks |= {key.task for key in extended(store).find_keys(names) if key.created_at < since and key.holds_at(now)}
     if not tasks:
         return []

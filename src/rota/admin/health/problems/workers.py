@@ -28,7 +28,7 @@ def expired_leases(
             ProblemKind.LEASE,
             f"the lease of worker {worker.name} expired {ago(worker.lease_until, now)}, and no worker has rescued its jobs: "
             "start a worker",
-            running[worker.id],
+            jobs=running[worker.id],
             severity=Severity.of(outage=not live or now - worker.lease_until >= _RESCUE_GRACE),
             subject=worker.id,
         )
@@ -51,17 +51,17 @@ def failed_pruning(worker: WorkerRow) -> Problem:
 def crashed_workers(workers: Sequence[WorkerRow], now: Micros) -> list[Problem]:
     found = []
     for worker in workers:
-        # Skip a worker that reports no crash, and a worker that was restarted long enough ago.
+        # Skip a worker that reports no crash, that was shut out for its old version, or that was restarted long enough ago.
         if worker.trouble is None or worker.outdated or (not worker.crashed and now - worker.started_at >= _CRASH_REPORTED_FOR):
             continue
-        since = "it is down until it is restarted" if worker.crashed else "it was restarted"
+        status = "it is down until it is restarted" if worker.crashed else "it was restarted"
         found.append(
             Problem(
                 ProblemKind.FALLEN,
-                f"the embedded worker {worker.name} crashed ({worker.trouble}); {since}: see its log",
+                f"the embedded worker {worker.name} crashed ({worker.trouble}); {status}: see its log",
                 severity=Severity.of(outage=worker.crashed),
                 subject=worker.name,
-                redacted=f"the embedded worker {worker.name} crashed; {since}: see its log",
+                redacted=f"the embedded worker {worker.name} crashed; {status}: see its log",
             )
         )
     return found
