@@ -41,7 +41,8 @@ select exists (
     where (pid = %(pid)s::integer or starts_with(query, %(marker)s)) and wait_event_type is distinct from 'Client'
 ), current_setting('track_activities')::boolean
 """
-# Terminates the backend only if it started in the minute before `at`, because a later process may have the same id.
+# Terminates the backend only if it started in the minute before `at`, the time at which its connection was set up. A later
+# process may have the same id.
 _TERMINATE: LiteralString = """
 select pg_terminate_backend(pid) from pg_stat_activity
 where pid = %(pid)s::integer and extract(epoch from backend_start) between %(at)s::float8 - 60 and %(at)s::float8
@@ -123,8 +124,8 @@ def connect(conninfo: str, settings: Mapping[str, Any], timeout: float, location
     connection = _open(conninfo, settings)
     # If the URL has several hosts, probe the one that this connection uses.
     address = {"host": connection.info.host, "hostaddr": connection.info.hostaddr, "port": connection.info.port}
-    connection.backend = Backend(conninfo, {**settings, **address}, timeout / 4)
-    connection.deadline = Deadline(timeout, f"Postgres at {location}", NoReply, connection.backend)
+    connection.backend = Backend(conninfo, {**settings, **address}, timeout=timeout / 4)
+    connection.deadline = Deadline(timeout, server=f"Postgres at {location}", error=NoReply, probe=connection.backend)
     if connection.role:
         try:  # not a startup option, which poolers reject
             connection.execute(sql.SQL("set role {}").format(sql.Identifier(str(connection.role))))
@@ -164,8 +165,12 @@ class Backend:
         A process that started after this time has merely reused the process id.
         """
 
-    # `IDLE` means that the server is not working on the request, so the watched connection may be given up.
     def activity(self) -> Activity:
+        """Ask the server, over a second connection, whether it is working on the first connection's request.
+
+        `IDLE` means that there is no sign of the request, so the first connection may be given up. If the second connection
+        fails, the result depends on how it failed.
+        """
         try:
             [(busy, tracked)] = self._query(_ACTIVITY, {"pid": self.pid, "marker": self.marker.decode()})
         except psycopg.errors.ConnectionTimeout:
@@ -188,7 +193,7 @@ class Backend:
 
     def _query(self, query: LiteralString, params: Mapping[str, object]) -> list[tuple[Any, ...]]:
         connection = _open(self._conninfo, self._settings)
-        connection.deadline = Deadline(self._timeout, None, NoReply)
+        connection.deadline = Deadline(self._timeout, server=None, error=NoReply)
         try:
             with connection.transaction():  # a transaction also keeps a pooler from sending the query to a replica
                 connection.execute("set local role none")  # only the user who logged in may see its other sessions

@@ -35,19 +35,19 @@ def copy(session: Session, jobs: Peekable, now: Micros) -> list[NewJob]:
     try:
         with session.transaction():
             _stream(session, jobs, taken, now)
-    except errors.UniqueViolation:  # COPY cannot skip existing rows
+    except errors.UniqueViolation:  # COPY cannot skip existing rows, but `add` can
         for chunk in chunked(taken):
             add(session.run, chunk, now)
         return taken
     # COPY does not check `rota_history`, so it may have added a finished job again. Find and delete such duplicates. This must
     # follow the COPY, because the COPY waits for any transaction that is finishing one of these jobs.
-    newest = session.run("newest_finished", {})
+    newest_finished = session.run("newest_finished", {})
     # Ids sort by time, so jobs that are newer than every finished job need no lookup.
-    if newest and newest[0][0] >= min(job.id for job in taken):
-        known = {row[0] for row in session.run("finished", {"ids": [job.id for job in taken]})}
-        if known:
-            session.run("delete_waiting", {"ids": list(known)})
-            resolve_skipped(session.run, [job for job in taken if job.id in known], now)
+    if newest_finished and newest_finished[0][0] >= min(job.id for job in taken):
+        finished_ids = {row[0] for row in session.run("finished", {"ids": [job.id for job in taken]})}
+        if finished_ids:
+            session.run("delete_waiting", {"ids": list(finished_ids)})
+            resolve_skipped(session.run, [job for job in taken if job.id in finished_ids], now)
     return taken
 
 

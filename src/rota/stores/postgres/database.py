@@ -91,7 +91,10 @@ class PostgresDatabase:
         self._identity: Row | None = None
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
-        """The LISTEN channel that wakes only this store's worker, or `None` until the worker listens to it."""
+        """The LISTEN channel that wakes only this store's worker.
+
+        It is `None` until the worker has connected, and also if notifications cannot reach the worker, as behind a pooler.
+        """
         # `_wake_channel` while the worker is idle and has reported its poll interval, and otherwise `None`.
         self.idle_channel: str | None = None
         self.timer: Micros | None = None
@@ -214,7 +217,7 @@ class PostgresDatabase:
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         if isinstance(jobs, list) and len(jobs) == 1:
             return self._insert_one(jobs[0], now)
-        if isinstance(jobs, list) and fits_one_statement(jobs, _COPY_THRESHOLD - 1):
+        if isinstance(jobs, list) and fits_one_statement(jobs, max_jobs=_COPY_THRESHOLD - 1):
             return self._insert_in_one_statement(jobs, now)
         remaining = Peekable(jobs)
         first = remaining.chunk(_LOOKAHEAD)
@@ -238,26 +241,30 @@ class PostgresDatabase:
         if asleep:
             self.send([record], durable=False)
             return
+        # The worker is now busy. It may be the only worker that was woken for the jobs that still wait in its queues, so it
+        # passes that wake-up on to idle workers.
         _, has_wakeup_to_pass = self.send([record, ("has_wakeup_to_pass", {"worker": worker})], durable=False)
         if has_wakeup_to_pass:
             # Pass the wake-up on only after this worker is committed as busy. Otherwise two workers that become busy together
             # could pass their wake-ups to each other.
-            waiting = [queue for (queue,) in self.read("queues", {})]
-            self.send([("pass_on_wakeup", {"worker": worker, "queues": waiting})], durable=False)
+            queues_with_jobs = [queue for (queue,) in self.read("queues", {})]
+            self.send([("pass_on_wakeup", {"worker": worker, "queues": queues_with_jobs})], durable=False)
 
     def idle_workers(self) -> frozenset[str]:
         return frozenset()
 
     def connect(self) -> Connection:
         self.open()
-        name = self._wake_channel or f"{self._queries.channel}_{new_id().replace('-', '')}"  # sorts by age
+        wake_channel = self._wake_channel or f"{self._queries.channel}_{new_id().replace('-', '')}"  # sorts by age
         self._ranges.check_soon()
-        if (direct := self._listen_pool) is None:
-            channel = PostgresChannel(self._pool, self._queries, name, self._ranges)
+        if (listen_pool := self._listen_pool) is None:
+            channel = PostgresChannel(self._pool, self._queries, wake_channel, self._ranges)
         else:
-            channel = PostgresChannel(direct, self._queries, name, self._ranges, self._verify_same_database, self._notify)
+            channel = PostgresChannel(
+                listen_pool, self._queries, wake_channel, self._ranges, verify=self._verify_same_database, notify=self._notify
+            )
         channel.ignore(self._timer_covers)
-        self._wake_channel = name if channel.wakes_one else None
+        self._wake_channel = wake_channel if channel.wakes_one else None
         if self._auto_migrate:
             self._indexes.start()
         return channel
@@ -288,8 +295,9 @@ class PostgresDatabase:
         [found] = listener.run("server_identity", params)
         [home] = self.read("server_identity", params)
         if not same_database(found, home):
-            # A wake channel shows that `listen_url` has worked before, so the mismatch is probably temporary.
-            error = ConfigError if self._wake_channel is None else StoreUnavailable
+            # If `listen_url` has worked before, the mismatch is probably temporary. Otherwise the URL is probably wrong.
+            has_worked_before = self._wake_channel is not None
+            error = StoreUnavailable if has_worked_before else ConfigError
             raise error(
                 f"listen_url leads to {describe(found)}, but the store is in {describe(home)}: pass a direct URL of the "
                 "store's own database, on the primary"
@@ -326,11 +334,13 @@ class PostgresDatabase:
         ordered = sorted(linker.detach(jobs), key=key_order)
         return self.transaction(
             lambda run: linker.link(run, restore_order(jobs, ordered, add_detached(run, ordered, now))),
-            index_scans=any(group_in(job.context) for job in jobs),  # planning `start_full_batch` costs more than the insert
+            # Inserting an item of a batch may also run `start_full_batch`. Planning that query costs more than the insert, and
+            # `index_scans` selects cached plans.
+            index_scans=any(group_in(job.context) for job in jobs),
         )
 
     def _insert_sequence(self, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-        """Insert a sequence in key order across all chunks. An iterator, in contrast, is sorted only within each chunk."""
+        """Insert a list or other `Sequence` in key order across all chunks. An iterator is sorted only within each chunk."""
         ordered = sorted(jobs, key=key_order) if any(job.key is not None for job in jobs) else None
         return self._run_with_retries(lambda session: self._insert_many(session, jobs, now, ordered))
 

@@ -21,6 +21,7 @@ from rota.stores.sql import migrate
 
 T = TypeVar("T")
 Address = tuple[str, str, str, str]
+"""The host, port, database and user with which a connection is made."""
 
 # A numbered parameter with its cast, such as `$1::uuid[]`.
 _NUMBERED = re.compile(r"\$(\d+)::([a-z]+(?:\[\])?)")
@@ -43,10 +44,14 @@ class PostgresDialect:
         opened: Once | None = None,
         home: Row | None = None,
     ) -> None:
+        # The address in the store's own URL, to compare with that of the caller's connection.
         self._address = address
+        # Whether the store has been opened, which checks its tables.
         self._opened = opened or Once()
         self._queries = queries
+        # The store's location, for messages.
         self.place = place
+        # Runs a query on one of the store's own connections.
         self._read = read
         self._templates: dict[str, Template] = {}
         # The `server_identity` row of the store's own database, once it is known.
@@ -77,7 +82,10 @@ class PostgresDialect:
         return steps if encoding in {"UTF8", None} else _in_utf8(steps, str(encoding))
 
     def check(self, known_as: object | None) -> Steps[None]:
-        # `known_as` is the driver's connection, under which a passed check is cached. `None` disables the cache.
+        """Raise `Unverified` unless the caller's connection is known to lead to the store's database.
+
+        `known_as` is the driver's connection, under which a passed check is cached. `None` disables the cache.
+        """
         if known_as is not None and known_as in self._checked:
             return
         # If the connection has the store's own address, avoid comparing server identities. The comparison needs a second server
@@ -88,10 +96,12 @@ class PostgresDialect:
             is_verified = self._opened.is_done or (yield from without_jit(self._open_steps()))
         if not is_verified:
             [identity] = yield from without_jit(self._identity())
-            if self.home is None or not same_database(identity, self.home):  # the server may have restarted
-                home = self.place if self.home is None else describe(self.home)
+            # A mismatch is not final, because a restart of the server makes `home` out of date. After `Unverified`, Rota calls
+            # `learn` and checks once more.
+            if self.home is None or not same_database(identity, self.home):
+                home_text = self.place if self.home is None else describe(self.home)
                 raise Unverified(
-                    f"the connection leads to {describe(identity)}, but the store is in {home}: pass a connection to the "
+                    f"the connection leads to {describe(identity)}, but the store is in {home_text}: pass a connection to the "
                     "store's own database, or make the call without one after your commit"
                 )
         if known_as is not None:
@@ -105,7 +115,8 @@ class PostgresDialect:
     def _open_steps(self) -> Steps[bool]:
         """Open the store on the caller's connection, and return whether that worked.
 
-        It fails if the role may not read `rota_migrations`, or if a migration is needed: migrating needs another connection.
+        The result is `False` if the role may not read `rota_migrations`. It is also `False` if a migration is needed, because
+        migrating needs another connection.
         """
         may_read, _ = yield from self.may("rota_migrations")
         if not may_read:

@@ -254,7 +254,7 @@ def _ends_connection(error: psycopg.Error) -> bool:
     """Return whether the error has ended the connection.
 
     The SQLSTATE does not show this, because a pooler may report an outage with any SQLSTATE, even "internal error". So the
-    severity decides. A pooler may omit the severity, so an error that was raised from a disconnect counts too.
+    severity decides. A pooler may omit the severity, so an error whose `__cause__` is a disconnect counts too.
     """
     severity = error.diag.severity_nonlocalized or error.diag.severity
     return severity in {"FATAL", "PANIC"} or isinstance(error.__cause__, psycopg.OperationalError)

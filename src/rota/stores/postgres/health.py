@@ -26,10 +26,23 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
     """Return the server's clock, facts and warnings. `read` runs a named query, and opens the store if necessary."""
     names = {"jobs_table": queries.table("rota_jobs"), "finished_table": queries.table("rota_history")}
     [row] = read("health", names | {"now": None})
-    now, version, database, live, finished, commit, fsync, autovacuum, standby, read_only, taken, maximum, tables, isolation = (
-        row
-    )
-    warnings = _durability(commit, fsync)
+    (
+        now,
+        server_version,
+        database,
+        live_bytes,
+        history_bytes,
+        synchronous_commit,
+        fsync,
+        autovacuum,
+        standby,
+        read_only,
+        connections,
+        connection_limit,
+        last_migration,
+        isolation,
+    ) = row
+    warnings = _durability(synchronous_commit, fsync)
     if autovacuum == "off":
         warnings[StoreWarning.AUTOVACUUM] = "autovacuum is off: the tables will grow and claims become slow; switch it on"
     if standby:
@@ -41,10 +54,10 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
             "default_transaction_read_only is on for this server or database, so jobs can be neither enqueued nor run: "
             "switch it off, or point the URL at the server that accepts writes"
         )
-    if taken >= maximum * _CONNECTION_SHARE:
+    if connections >= connection_limit * _CONNECTION_SHARE:
         warnings[StoreWarning.CONNECTIONS] = (
-            f"{taken} of the server's {maximum} connections are in use, and further clients will be rejected: raise "
-            "max_connections, run fewer processes, or use a pooler"
+            f"{connections} of the server's {connection_limit} connections are in use, and further clients will be rejected: "
+            "raise max_connections, run fewer processes, or use a pooler"
         )
     if isolation != "read committed":
         warnings[StoreWarning.ISOLATION] = (
@@ -67,13 +80,13 @@ def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHe
     warnings |= _grants(rows, queries)
     facts: dict[str, str | int | float] = {
         "store": "postgres",
-        "version": version,
+        "version": server_version,
         "database": database,
         "schema": queries.schema,
-        "live_bytes": live,
-        # The key is named after the table `rota_history`. The key is part of a published release, so it must not change.
-        "history_bytes": finished,
-        "tables": tables,
+        "live_bytes": live_bytes,
+        # The size of the table `rota_history`. The name of this fact is part of a published release, so it must not change.
+        "history_bytes": history_bytes,
+        "tables": last_migration,
     }
     return StoreHealth.named(now, warnings, facts)
 

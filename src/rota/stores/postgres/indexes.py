@@ -48,17 +48,17 @@ class IndexBuilder:
         """Return a pending migration for each index that the existing tables lack."""
         return [
             Migration(
-                index.step,
-                True,
-                "",
-                [f"{index.table}: reads and writes continue; all its rows are read"],
-                "\n".join(self._statements(index)),
+                name=index.step,
+                older=True,
+                remark="",
+                locks=[f"{index.table}: reads and writes continue; all its rows are read"],
+                concurrent_sql="\n".join(self._statements(index)),
             )
             for index in self._missing(session)
         ]
 
     def build(self, *, background: bool = False) -> list[str]:
-        """Build the indexes, and return the names of their steps. Do nothing if another process is building them.
+        """Build the indexes, and return their names as `pending` lists them. Do nothing if another process is building them.
 
         Only a build in the `background` waits for a long transaction. A foreground build leaves the indexes pending instead,
         because the long transaction may belong to its own caller, as in an Alembic revision.
@@ -75,6 +75,7 @@ class IndexBuilder:
                 [(is_builder,)] = session.run("try_lock_indexes", schema_params(self._queries))
                 session.run("no_timeouts", {})
             elif background:
+                # `_run` logs this message as the reason for its warning that an index is missing.
                 raise StoreError("behind a transaction pooler, workers do not build it")
             else:
                 is_builder = stack.enter_context(self._lock_behind_pooler())
@@ -178,7 +179,9 @@ class IndexBuilder:
         if not indexes:
             return []
         [[version]] = session.run("version", {})
-        if not 0 < (version or 0) <= migrate.newest("postgres"):  # a newer Rota may have dropped an index on purpose
+        # Report nothing if no migration has run yet, or if a newer Rota has migrated the tables. The newer Rota may have
+        # dropped an index on purpose.
+        if not 0 < (version or 0) <= migrate.newest("postgres"):
             return []
         valid = {name for (name,) in session.run("valid_indexes", schema_params(self._queries))}
         return [index for index in indexes if index.name not in valid]

@@ -23,27 +23,32 @@ log = logging.getLogger("rota")
 _LOCK_TIMEOUT = 5.0
 """Seconds for which a migration tries to lock its tables."""
 _TRY = 0.15
-"""Seconds for which one try may wait for locks. It is far shorter than Postgres's `deadlock_timeout`."""
+"""Seconds for which one try may wait for table locks. It is far shorter than Postgres's `deadlock_timeout`."""
 _PAUSE = 1.0
 """Seconds between tries."""
 _WAITS = (3.0, 12.0, 45.0)
-"""Seconds of each wait for another migrating process. A warning is logged after each but the last."""
+"""Seconds of each wait for another process to release the migration lock. A warning is logged after each wait but the last."""
 
 
 class Migrator:
     """Runs all pending migrations in one transaction, so an error leaves nothing changed.
 
+    The transaction first takes the migration lock, an advisory lock that lets only one process migrate the schema at a time.
+    It then makes brief, repeated tries to lock the tables that the migrations change.
+
     A migration is `explicit` if it was asked for, rather than started by opening a store. An explicit migration also creates
-    dropped tables again. If its brief tries to lock the tables fail, it makes one more try with a long wait.
+    dropped tables again. If all brief tries fail, an explicit migration makes one more try with a long wait.
     """
 
     def __init__(self, session: Session, location: str, *, explicit: bool) -> None:
         self._explicit = explicit
         self._table: str | None = None
+        """The table that the latest statement locks, if known. After a lock timeout, this is the table that was busy."""
         self._session = session
         self._location = location
         self._schema = session.queries.schema
         self._statement = ""
+        """The latest statement, for the error message after a lock timeout."""
 
     def run(self) -> list[str]:
         """Migrate, and return the names of the migrations that ran.
@@ -91,20 +96,20 @@ class Migrator:
         So only one starting process tries at a time, and many starting processes delay the workers no more than one does.
         """
         names = list(tables)
-        # First take a weak lock that blocks neither reads nor writes, with a long wait. The wait makes autovacuum release the
-        # table. A brief try is too short to have that effect.
+        # First take a weak table lock that blocks neither reads nor writes, with a long wait. Postgres cancels an autovacuum of
+        # the table only once a lock request has waited for `deadlock_timeout`, and a brief try is too short for that.
         self._limit_waits(_LOCK_TIMEOUT)
         for name in names:
             self._lock(name, "share update exclusive")
         give_up_at = monotonic() + _LOCK_TIMEOUT
-        for tries in count():
+        for earlier_tries in count():
             try:
                 return self._try_scripts({name: tables[name] for name in names})
             except psycopg.errors.LockNotAvailable:
                 # Move the busy table to the front, so that the next try waits for it before it blocks any other table.
                 names.sort(key=lambda name: name != self._table)
                 # Warn once, after the second failed try.
-                if tries == 1:
+                if earlier_tries == 1:
                     log.warning(
                         "a migration of the schema %r of Postgres at %s is waiting to lock %s: %s",
                         self._schema,
@@ -117,6 +122,7 @@ class Migrator:
                     if not self._explicit:
                         raise
                     break
+        # Only an explicit migration gets here, for its last try with a long wait.
         self._limit_waits(_LOCK_TIMEOUT)
         return migrate.migrate(self._session.run, self._run_script, "postgres")
 
@@ -154,6 +160,7 @@ class Migrator:
         self._session.driver().execute(statement.encode())
 
     def _acquire_lock(self) -> None:
+        """Take the migration lock, or raise `StoreUnavailable` if another process holds it for too long."""
         *waits, last = _WAITS
         for wait in waits:
             if self._try_lock(wait):
@@ -173,6 +180,7 @@ class Migrator:
             )
 
     def _try_lock(self, timeout: float) -> bool:
+        """Wait up to `timeout` seconds for the migration lock, and return whether it was taken."""
         try:
             with self._session.transaction():  # a savepoint, so that a timeout does not abort the transaction
                 self._limit_waits(timeout)
@@ -190,12 +198,12 @@ class Migrator:
 
     def _blocked(self) -> StoreUnavailable:
         table = self._table
-        users = self._table_holders()
-        first = self._statement.partition("\n")[0]
+        holders = self._table_holders()
+        first_line = self._statement.partition("\n")[0]
         return StoreUnavailable(
             f"a migration could not lock {table or 'a table'} within {_LOCK_TIMEOUT:g} s, so nothing was changed in the "
-            f"schema {self._schema!r} of Postgres at {self._location} ({first!r}): {describe_holders(users)}. Wait until the "
-            f"lock is released, or {how_to_terminate(users)}, and try again, or run `rota migrate`"
+            f"schema {self._schema!r} of Postgres at {self._location} ({first_line!r}): {describe_holders(holders)}. Wait "
+            f"until the lock is released, or {how_to_terminate(holders)}, and try again, or run `rota migrate`"
         )
 
 

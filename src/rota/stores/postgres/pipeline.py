@@ -100,7 +100,7 @@ class Pipeline:
         self.on_notification: Callable[[str], object] | None = None
         """Called with the payload of each notification."""
         self.ignores: Callable[[str], bool] = lambda payload: False
-        """Returns whether a notification with this payload leaves `notified` as it is."""
+        """Returns whether to ignore a notification with this payload. An ignored notification does not set `notified`."""
         self.notified = False
         """Whether a notification has arrived since this was last reset."""
         self.other_notified = False
@@ -156,8 +156,9 @@ class Pipeline:
     def send_encoded(self, encoded: Sequence[EncodedCall]) -> None:
         """Like `send`, for calls that are already encoded."""
         libpq = self._libpq
-        begins = self.pooled and libpq.transaction_status not in _IN_TRANSACTION
-        if begins and not SIMPLE_QUERIES.issuperset(name for name, _, _ in encoded):
+        # Behind a pooler the session has no settings of Rota's, so each transaction that needs JIT off turns it off itself.
+        begins_behind_pooler = self.pooled and libpq.transaction_status not in _IN_TRANSACTION
+        if begins_behind_pooler and not SIMPLE_QUERIES.issuperset(name for name, _, _ in encoded):
             # BEGIN stays first: it cannot choose an isolation level once a query has run.
             start = 1 if encoded and encoded[0][0] == "begin" else 0
             encoded = [*encoded[:start], _JIT_OFF, *encoded[start:]]
@@ -269,15 +270,15 @@ class Pipeline:
 
     def _store_result(self, result: pq.abc.PGresult) -> None:
         expected = self._expected[0]
-        statement = expected.popleft() if expected else None  # a failed commit adds an extra result
+        entry = expected.popleft() if expected else None  # a failed commit adds an extra result
         if result.status not in (_ROWS, _NO_ROWS):
-            if statement:
+            if entry:  # a statement's name, since `_DISCARD` is empty
                 # The preparation failed or was skipped, so the next use must prepare the statement again.
-                self._prepared.discard(statement)
+                self._prepared.discard(entry)
             if result.status != _SKIPPED and self._error is None:
                 self._error = error_from_result(result, encoding=self._connection.info.encoding)
-        # The result of a preparation or a setting is not returned to the caller.
-        elif statement is not None:
+        elif entry is not None:
+            # The result of a preparation or a setting is not returned to the caller.
             return
         elif result.status == _ROWS:
             self._reader.set_pgresult(result)

@@ -32,7 +32,12 @@ the whole table forever, so generic mode allows only index scans, which suit all
 
 
 class Pool:
-    """Hands out the most recently used connection first: its statements are prepared and its backend's caches are warm."""
+    """Hands out the most recently used connection first: its statements are prepared and its backend's caches are warm.
+
+    A *pooler* is not this pool, but a proxy in front of the server, such as PgBouncer. In transaction mode, a pooler may give
+    each transaction a different backend. In session mode, it keeps one backend for as long as the connection is open. A flag
+    named `pooled` means "treated as being behind a pooler in transaction mode".
+    """
 
     def __init__(
         self, url: PostgresUrl, settings: Mapping[str, Any], pooler: bool | None, max_size: int, timeout: float
@@ -41,13 +46,18 @@ class Pool:
         self._timeout = timeout
         self._settings = settings
         self.pooler = pooler
-        """Whether the URL leads to a transaction pooler; `None` to detect it."""
+        """The user's `pooler` option, which never changes.
+
+        `True` declares a transaction pooler. `False` declares that there is no pooler, or one in session mode. With `None`,
+        each new connection detects whether there is a pooler.
+        """
         self.pooler_detected = False
-        """Whether a pooler was detected and no warning about it has been logged yet."""
+        """Whether a warning about an undeclared pooler is due. Detection sets it, and `PostgresChannel` warns and clears it."""
         self._max_size = max_size
         self.location = url.location
         self.address = url.address
         self._pooled = bool(pooler)
+        """The value of the property `pooled`."""
         self.errors: ErrorTranslator[psycopg.Error] = ErrorTranslator(psycopg.Error, self.translate_error)
         """A context manager that translates errors, for connections that are used outside `session`."""
         self._connections = ConnectionPool[PlanMode, Pipeline](
@@ -57,7 +67,7 @@ class Pool:
 
     @property
     def pooled(self) -> bool:
-        """Whether the URL is known to lead to a transaction pooler."""
+        """Whether a pooler was either declared with `pooler=True` or detected. Once true, it stays true."""
         return self._pooled
 
     @property
@@ -100,17 +110,17 @@ class Pool:
             return Pipeline(connection, pooled)
 
     def _set_up(self, connection: Connection, plan_mode: PlanMode) -> bool:
-        """Apply the session settings, and return whether the connection goes through a pooler.
+        """Return whether the connection is `pooled`, and apply the session settings if it is not.
 
-        A pooler reports a process id that differs from the backend's. Behind a pooler nothing is set, because the settings
-        would leak to the pooler's other clients.
+        A pooled connection gets no settings, because they would leak to the pooler's other clients. Detection compares two
+        process ids: the id that a pooler reports at login differs from the backend's real id.
         """
         if self.pooler:
             return True
-        # With a `pid`, the query returns no row if it detects a pooler. `pooler=False` skips the detection.
-        pid = connection.info.backend_pid if self.pooler is None else None
-        row = connection.execute(_SET_UP, _set_up_params(plan_mode, pid)).fetchone()
-        if not row:
+        # With `pooler=False` no id is expected, which skips the detection.
+        expected_pid = connection.info.backend_pid if self.pooler is None else None
+        row = connection.execute(_SET_UP, _set_up_params(plan_mode, expected_pid)).fetchone()
+        if not row:  # the backend has another id than expected, so the query has set nothing
             self.pooler_detected = True
             self._pooled = True
             return True
@@ -118,9 +128,10 @@ class Pool:
         backend = connection.backend
         backend.pooled = False
         backend.pid = backend_pid
-        # Record the time only for a direct connection. If the ids differ, a pooler in session mode will later pass this backend
-        # on to other clients.
-        if backend_pid == connection.info.backend_pid:
+        # Here the two ids can differ only with `pooler=False`, behind a pooler in session mode. That pooler will later pass the
+        # backend on to other clients. `set_up_at` allows Rota to terminate the backend, so only a direct connection gets it.
+        is_direct = backend_pid == connection.info.backend_pid
+        if is_direct:
             backend.set_up_at = server_time
         return False
 
@@ -129,7 +140,7 @@ class Pool:
         for pipeline in self._connections.clear():
             pipeline.close()
 
-    close_idle = close
+    close_idle = close  # the method that `at_exit` calls
 
     def close_unused(self) -> None:
         for pipeline in self._connections.take_unused():
@@ -143,7 +154,7 @@ class Pool:
         return translate(error, self.location)
 
     def acquire(self, plan_mode: PlanMode) -> tuple[Pipeline, int]:
-        """Return a connection, and the generation to pass to `release`."""
+        """Return a connection, and the generation to pass to `release`. The generation counts the calls of `close`."""
         # Each pass returns a connection, raises, or drops an unusable connection and tries the next. The pool returns `None`
         # when the caller is to open a new connection.
         while True:

@@ -62,13 +62,13 @@ class Query:
         self.text = qualify(self.unqualified).encode()
         self.marked = QUERY_MARKER.encode() + self.text
         # The text format would silently truncate a string at a null character. In binary format the server rejects it.
-        self.formats = [_BINARY if _type(name) == "text" else _TEXT for name in self.names]
-        self._writers = [(name, _WRITERS.get(_type(name))) for name in self.names]
+        self.formats = [_BINARY if _type(parameter) == "text" else _TEXT for parameter in self.names]
+        self._writers = [(parameter, _WRITERS.get(_type(parameter))) for parameter in self.names]
 
     def values(self, params: Params) -> list[bytes | None]:
         """Return the encoded parameters, in order. A value without a writer, such as a number, is sent as its `str`."""
         return [
-            None if (value := params[name]) is None else write(value) if write else str(value).encode()
+            None if (value := params[name]) is None else (write(value) if write else str(value).encode())
             for name, write in self._writers
         ]
 
@@ -133,4 +133,4 @@ def _ids(values: Sequence[str]) -> bytes:
 
 
 _WRITERS: dict[str, Callable[[Any], bytes | None]] = {"text": str.encode, "uuid": _uuid, "text[]": _array, "uuid[]": _ids}
-"""The encoders of parameters that are not numbers."""
+"""The encoder of each parameter type that needs one. Numbers, booleans and JSON texts are sent as their `str`."""

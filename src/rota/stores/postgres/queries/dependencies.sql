@@ -1,7 +1,5 @@
 -- Postgres's queries for dependencies, steps and sequences.
 --
--- Settling waits for no job's lock: a task may hold one for as long as its own transaction is open.
---
 -- Three idioms steer the planner. `|| ''` keeps it from choosing an index on that column. `offset 0` keeps the planner from
 -- flattening a subquery into a join. `(select true from …)` is an `exists` that stays one index lookup per row; it is null if
 -- there is no match.
@@ -13,6 +11,13 @@
 -- A link's stage is `new` until its parent is marked as awaited, and then `open`. It is `ended` once the parent has finished,
 -- and `counted` once the job's `waits` no longer includes it. It is `abandoned` if the job was cancelled and the parent, which
 -- a step enqueued, must be cancelled too.
+--
+-- A link that is `new`, `ended` or `abandoned` is pending, and `promote` settles it: it does the work that the stage calls for.
+-- Settling waits for no job's lock, because a task may hold that lock for as long as its own transaction is open.
+--
+-- A shielded job is a running job that is protected from Rota's own writes, which could conflict with its task's open
+-- transaction. A halted job is a failed job that holds up its sequence. The jobs of a sequence run in the order of their
+-- tickets.
 
 -- name: await_unlocked
 -- Like `await`, except for the jobs that are locked or shielded.
@@ -22,7 +27,8 @@ where id = any(array(select id from rota_jobs where id in :ids and not {is_shiel
 returning id
 
 -- name: await_committed
--- No-op in the caller's transaction: its lock would keep the job's worker from writing any outcome. The links stay new.
+-- Replaces `await_unlocked` in the caller's transaction, and does nothing, so the links stay `new`. Marking a parent would lock
+-- it until that transaction ends, and the lock would keep the parent's worker from writing any outcome.
 select 1 where false
 
 -- name: lock_halted
@@ -36,7 +42,7 @@ select 1 from pg_sleep(case when exists (select 1 from rota_jobs where id in :id
 where exists (select 1 from rota_jobs where id in :ids)
 
 -- fragment: given_link.job
--- The fields of a `link` of `put_links`. All but the last are the same in `load_links`.
+-- The `given_link` fragments are the fields of a `link` of `put_links`. `load_links` uses them too, except for `awaited`.
 (link ->> 0)::uuid
 
 -- fragment: given_link.name
@@ -58,9 +64,10 @@ link ->> 1
 (link ->> 6)::boolean
 
 -- name: put_links
--- Store links, each in the stage that its parent's state calls for: [job, name, n, parent, strict, output, awaited]. `h` is the
--- parent's row in the history, and is all null unless the parent has finished. A link whose parent is gone keeps the outcome
--- that it had. With `count`, a link that has ended and does not cancel its job is stored as `counted` at once.
+-- Store links, each in the stage that its parent's state calls for.
+-- An entry is [job, name, n, parent, strict, output, awaited].
+-- `h` is the parent's row in the history, and is all null unless the parent has finished. A link whose parent is gone keeps the
+-- outcome that it had. If `:count` is true, a link that has ended and does not cancel its job is stored as `counted` at once.
 insert into rota_links as l (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select {given_link.job}, {given_link.name}, {given_link.n}, {given_link.parent}, {given_link.is_strict}, {given_link.output},
        case when {given_link.awaited} and (h.state is null or {given_link.n} = 0) then 'open'
@@ -94,7 +101,7 @@ for update skip locked
 
 -- name: lock_linked
 -- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked. A shielded job is
--- locked only with `shielded`.
+-- locked only if `:shielded` is true.
 with locked as materialized (
     select id, worker from rota_jobs where id in :ids and (:shielded or not {is_shielded}) for update skip locked
 )
@@ -140,7 +147,7 @@ union all
 select sequence, id, ticket from rota_history where {is_halted} and sequence in :names
 
 -- name: set_tickets
--- Give these jobs their places: [sequence, ticket] by id.
+-- Set the sequence and ticket of these jobs. `entries` has [sequence, ticket] by job id.
 update rota_jobs
 set sequence = (:entries -> (id::text)) ->> 0, ticket = ((:entries -> (id::text)) ->> 1)::bigint
 where id in :ids
@@ -182,8 +189,9 @@ from jsonb_array_elements(:entries) as link
 select set_config('lock_timeout', '20ms', true)
 
 -- name: link_unseen_predecessor
--- Above `read committed`, a debounced job may have a predecessor that the snapshot hides. Give the debounced job an ended link
--- to the nil id, so that `promote` looks in `predecessors` before it releases the job. Returns a row if the link was added.
+-- At an isolation level above `read committed`, the transaction's snapshot may hide a debounced job's predecessor, the earlier
+-- job with its debounce key. At such a level, give the debounced job an ended link to the nil id, so that `promote` runs the
+-- query `predecessors` before it releases the job. Returns a row if the link was added.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome)
 select :job_id, '', 0, '00000000-0000-0000-0000-000000000000', false, false, 'ended', 'succeeded'
 where current_setting('transaction_isolation') in ('repeatable read', 'serializable')

@@ -6,8 +6,8 @@
 -- it is read in a subquery, which is evaluated once.
 --
 -- Three idioms steer the planner, here and in the other files. `offset 0` keeps a subquery from being flattened into a join.
--- `(select true from …)` stays one index lookup per row, whereas `exists` may become a join. An expression such as `state || ''`
--- or `look_at + 0` keeps the planner from choosing an index on that column.
+-- `(select true from …)` stays one index lookup per row, whereas `exists` may become a join. An expression such as
+-- `state || ''` or `look_at + 0` keeps the planner from choosing an index on that column.
 --
 -- `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are paused. `:never` is
 -- `rota.model.NEVER`, the due time of a job that waits for something other than time.
@@ -104,8 +104,9 @@ job ->> 3
 job ->> 4
 
 -- name: compare
--- For each of these jobs whose id is taken, whether the stored job is the same one: [id, task, args, key, context].
--- A key that lasts until the job starts is gone after the first claim.
+-- For each of these jobs whose id is taken, whether the stored job is the same one.
+-- A given job is [id, task, args, key, context].
+-- A key that lasts until the job starts (`key_waiting`) is gone after the first claim, so it is not compared from then on.
 select {compared.id},
        task = {compared.task} and args = {compared.args} and context is not distinct from {compared.context}
        and (key is not distinct from {compared.key} or (key is null and key_waiting and claim > 0))
@@ -186,14 +187,14 @@ chr(31) || 'all queues'
 array(select name from rota_queues where :skip_paused and (paused_until is null or paused_until > :now))
 
 -- fragment: ids_within_max_bytes
--- The ids of `listed`, which is in claim order, up to the job whose arguments reach `max_bytes`. `octet_length` does not read a
--- large value.
+-- The ids of `listed`, which is in claim order, up to and including the job with which the total `size` reaches `max_bytes`.
+-- `size` is the `octet_length` of a job's arguments, which Postgres knows without reading a large value.
 select id
 from (select id, sum(size) over (rows unbounded preceding) - size as before from listed) as sized
 where before < :max_bytes
 
 -- fragment: claimed.expires_in
--- `claimed_columns` are the fields of `Claimed`.
+-- `claimed_columns` lists the fields of `Claimed`. Each `claimed` fragment gives a field that is not simply its column.
 expires_at - (select :now)
 
 -- fragment: claimed.spared
@@ -209,13 +210,14 @@ coalesce(spared, 0) as spared
 
 -- name: claim
 -- Claim the first queued jobs for a registered worker, with an index scan per queue. The worker's row is locked first, so that
--- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made again.
+-- the claim and a rescue cannot overlap. The commit need not wait for the disk: a claim that a crash undoes is simply made
+-- again.
 -- Queues are read one by one because, before PostgreSQL 17, a condition on an array of queues loses the index order.
 -- Each queue is read from a position, [queue, priority, due, id]: either the queue's start, or where the last claim stopped.
 -- Resuming saves time because, while any transaction holds a snapshot, deleted jobs stay in the index, and a claim from the
 -- start scans them all.
--- Higher priorities than the position's still come first. A newer job that is due before the last claimed job is found by the
--- next claim from the start.
+-- A resumed claim still takes jobs with a higher priority than the position's first. But it misses a job that has since been
+-- queued with the position's priority and an earlier due time. The next claim from the queue's start finds that job.
 with this_worker as (select id from rota_workers where id = :worker for key share)
 update rota_jobs set {set_claimed}
 where id = any(array(
@@ -334,15 +336,19 @@ returning id
 {end_of_job} ->> {end.listens} = 'true'
 
 -- fragment: parks
--- Whether the job is parked and still has something to wait for.
+-- Whether the job is parked and still has something to wait for: links, which `waits` counts, or a signal or message. A parked
+-- job is one whose run ended in order to wait for something other than time.
 ({end_of_job} ->> {end.parked} = 'true' and (waits > 0 or {listens}))
 
 -- name: put_back
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead. The rows are locked first, so that all parts of the query agree about a concurrent cancellation.
--- A job without a wait keeps its due time. The records of snoozes and releases before a job's last 100 runs are deleted.
--- A parked job is due `:never` if it has links to wait for, or if it listens for a signal or message. A listening job that was
--- `woken` during its run is queued at once.
+-- The new due time is the first of these that applies:
+-- 1. Now, if the job listens for a signal or message and was `woken` during its run.
+-- 2. `:never`, if the job is parked and still has something to wait for.
+-- 3. Now plus the delay in the `wait` field of the job's `End`.
+-- 4. The old due time, if the `End` has no `wait`.
+-- The records of snoozes and releases before a job's last 100 runs are deleted.
 with owned as materialized (
     select id, claim, excused, cancelling, :ends -> (id::text) as entry
     from rota_jobs
@@ -390,8 +396,9 @@ with owned as materialized (
 select id from owned
 
 -- name: progress
--- Store the progress of running jobs, if their claim is current: [claim, progress] by id. Locked jobs are skipped, so that a
--- heartbeat never waits for a transaction that is finishing one. So are shielded jobs, except with `shielded`.
+-- Store the progress of running jobs, if their claim is current. `reports` has [claim, progress] by job id. Locked jobs are
+-- skipped, so that a heartbeat never waits for a transaction that is finishing one. Shielded jobs (see `dependencies.sql`) are
+-- skipped too, unless `:shielded` is true.
 update rota_jobs
 set progress = (:reports -> (id::text)) ->> 1
 where id = any(array(
@@ -430,7 +437,8 @@ for update skip locked
 select id, claim from rota_jobs where id in :ids and worker = :worker for update skip locked
 
 -- name: finalize
--- Move unfinished jobs to `rota_history` in a final state. A job that waited for other jobs gets its own due time back.
+-- Move unfinished jobs to `rota_history` in a final state. A job that was due `:never` because it waited for other jobs is
+-- stored with the due time that it would otherwise have had.
 with done as (delete from rota_jobs where id in :ids returning *)
 insert into rota_history ({history_columns})
 select {copied_values},
@@ -439,7 +447,7 @@ from done as j
 
 -- name: lock_unfinished
 -- The states of those of these jobs that are unfinished, locked until the transaction ends. The lock does not conflict with
--- that of `lock_holder`, so an edit does not wait for a transaction that joined the job.
+-- that of `lock_holder`, so an edit does not wait for a transaction that has enqueued a duplicate with the job's unique key.
 select id, {job_state} from rota_jobs where id in :ids order by id for no key update
 
 -- name: lock_finished
@@ -598,7 +606,8 @@ look_at <= :now
   )
 
 -- fragment: candidate.claim
--- `candidate_columns` are what `claimed_columns` reads, as it will be after the claim.
+-- `candidate_columns` lists the columns that `claimed_columns` reads, with the values that they will have after the claim. Each
+-- `candidate` fragment gives the expression for one of those columns.
 claim + 1 as claim
 
 -- fragment: candidate.key
@@ -624,9 +633,11 @@ where before < :max_bytes
 select 1 from rota_jobs where id = permit.job::uuid and claim = permit.claim::integer and worker is not null
 
 -- fragment: permit_rows
--- The permit rows of the partition `r`, without reading the deleted rows that an old snapshot keeps. The first part reads the
--- rows without a `number`. The second part reads the numbered rows from `oldest` on, a lower bound that the newest numbered row
--- records. The newest row is therefore marked `newest`, and is not deleted while the partition is in use. If it is deleted
+-- The permit rows of the partition `r`, without reading the deleted rows that an old snapshot keeps.
+-- Each new row gets a higher `number` than the partition's other rows, and records in `oldest` a lower bound of their numbers.
+-- The first part of the union reads any rows without a `number`. The second part reads the numbered rows, starting at the bound
+-- that the newest row records.
+-- The column `newest` marks that row, so that other queries keep it while the partition is in use. If the newest row is deleted
 -- nonetheless, the bound in the row before it is also correct.
 (
     (select *, false as newest from rota_places where {is_permit_of_r} and number is null order by number)
@@ -652,7 +663,7 @@ select number, oldest from rota_places where {is_permit_of_r} and number is not 
 greatest(max(number) + 1, (date_part('epoch', statement_timestamp()) * 1000000)::bigint)
 
 -- fragment: holds_jobs
--- Whether the partition `part` holds a job. `held_ranges.sql` has the other form.
+-- Whether the partition `part` holds a job. `held_ranges.sql` has the `_in_ranges` form of this fragment.
 {has_held_job}
 
 -- fragment: has_held_job
@@ -698,11 +709,12 @@ with recursive hop (name, key, queue) as (
 )
 
 -- fragment: released
--- The ids of the held jobs to requeue, locked. `held_ranges.sql` has the other form.
+-- The ids of the held jobs to requeue, locked. `held_ranges.sql` has the `_in_ranges` form of this fragment.
 {released_by_hop}
 
 -- fragment: released_by_hop
--- The second part uses a weaker lock, and so also finds the jobs that `lock_holder` has locked.
+-- The first held jobs of each partition and queue in `hop`, locked. The first part of the union skips the jobs that
+-- `lock_holder` has locked. The second part uses a weaker lock, and so finds those jobs too.
 select first.id
 from hop
 cross join lateral (

@@ -6,14 +6,17 @@
 -- {skipped_queues}` means that neither this queue nor all queues are paused.
 
 -- fragment: merged_queues
--- Defines `merged`: the first `limit` unlocked jobs of these queues, locked. `positions` has [priority, due, id] by
--- queue, to resume from as in `claim`.
+-- Defines `merged`: the first `limit` jobs of these queues that no other transaction has locked. It locks those jobs.
+-- `positions` has [priority, due, id] by queue, to resume from as in `claim`.
+-- `rounds` lists the first jobs of all queues in claim order, without locking them. `merged` then locks the listed jobs one by
+-- one, until it has `limit` of them.
 heads as materialized (
     {queue_heads}
     order by head.priority desc, head.due, head.id
 ),
--- Each round lists the first `wanted` jobs, of which earlier rounds have listed the first `seen`. A round runs only if its rows
--- are needed. So a second round, which lists four times as many, runs only if other transactions have locked some listed jobs.
+-- Each round lists the first `wanted` jobs: `limit` jobs in the first round, and four times as many in each further round.
+-- `seen` is how many of them the previous round has listed already. Postgres runs a round only when `merged` needs more rows.
+-- So a second round runs only if other transactions have locked some listed jobs.
 rounds (wanted, seen, ids, queues) as (
     select 0::bigint, 0::bigint, '{}'::uuid[], '{}'::text[]
     union all
@@ -21,9 +24,10 @@ rounds (wanted, seen, ids, queues) as (
     from rounds
     cross join lateral (select greatest(:limit, 4 * rounds.wanted) as wanted offset 0) as n
     cross join lateral (
-        -- Two samples of jobs give a `bound`: the first `wanted` jobs overall cannot come after the `wanted`th job of any
-        -- sample. The first sample reads queue after queue, which suits queues that were filled one after another.
-        -- The second takes a share of each queue that may still have an earlier job, which suits queues that were filled in turns.
+        -- A round reads each queue only up to a `bound`, which it finds by sampling. If a sample has `wanted` jobs, then none
+        -- of the first `wanted` jobs overall comes after the sample's last job.
+        -- The first sample reads queue after queue, which suits queues that were filled one after another. The second sample
+        -- takes an equal share of each of the `leading_queues`, which suits queues that were filled in turns.
         with first_sample as materialized (
             select j.*
             from heads as h
@@ -39,7 +43,8 @@ rounds (wanted, seen, ids, queues) as (
             from (select * from first_sample order by priority, due desc, id desc limit 1) as b
             join (select * from heads limit n.wanted) as h on (b.priority, h.due, h.id) <= (h.priority, b.due, b.id)
         ), bound as materialized (
-            -- The last of the first `wanted` jobs of both samples.
+            -- Combine both samples in claim order, keep the first `wanted` jobs, and take the last of those. With only one
+            -- leading queue, the second sample is empty.
             select *
             from (
                 select * from first_sample
@@ -114,7 +119,7 @@ with recursive
 {candidates_within_max_bytes}
 
 -- fragment: jobs_from_head
--- The jobs of a queue in claim order, from its head `h` on.
+-- The jobs of a queue in claim order, from its head `h` on. `n.wanted` is the number of jobs that the current round lists.
 (select priority, due, id
  from rota_jobs
  where queue = h.queue and state = 'queued' and worker is null and priority = h.priority and (due, id) >= (h.due, h.id)
@@ -143,7 +148,8 @@ select q.name as queue, head.*
 from unnest(:queues) as q (name)
 cross join lateral (select :positions -> q.name as last offset 0) as p
 cross join lateral (
-    -- A higher priority than the position's comes first. Without a position, the bound is below every priority.
+    -- Jobs with a higher priority than the position's come first. Without a position, this first part matches every job,
+    -- because -4294967296 is below every priority.
     (select priority, due, id
      from rota_jobs
      where queue = q.name and state = 'queued' and worker is null and priority > coalesce({position.priority}, -4294967296)
@@ -167,7 +173,8 @@ cross join lateral (
 where not array[q.name, {all_queues}] && {skipped_queues}
 
 -- fragment: jobs_up_to_bound
--- The jobs from the head to the bound's due time, as three ranges of the index.
+-- The jobs of a queue from its head `h` up to the priority and due time of the bound `b`. They are three ranges of the index:
+-- the head's priority, the priorities in between, and the bound's priority.
 (select priority, due, id
  from rota_jobs
  where queue = h.queue and state = 'queued' and worker is null

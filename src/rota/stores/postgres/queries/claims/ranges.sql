@@ -1,7 +1,9 @@
 -- Postgres's queries for finding waiting jobs without reading dead index entries. `ranges.py` explains them.
 --
--- `snapshot` is that of the last survey. `ranges`, `first_due`, `first_expiry` and `first_link` are what it found. A range is
--- [queue, priority, due, id, last due]: the entries of one priority from a due time and id up to a last due time.
+-- A survey records where in the indexes the waiting jobs are. Later queries read only there, and read the jobs that have
+-- changed since the survey. The parameters `snapshot`, `ranges`, `first_due`, `first_expiry` and `first_link` are the results
+-- of the last run of the query `survey`. A range is [queue, priority, due, id, last due]: the entries of one queue and
+-- priority, from a due time and id up to a last due time.
 --
 -- A fragment whose name ends in `_in_ranges` replaces the fragment without that ending, in the `_in_ranges` form of a query.
 -- `changed_by` is the id of the transaction that gave a row its position in the index.
@@ -11,9 +13,11 @@
 -- bound. `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are paused.
 
 -- name: horizon
--- Returns four columns. The first is whether a transaction, a standby or a replication slot has kept dead rows since the
--- transaction id `mark`, or for over 10,000 transactions. The second is the `mark` for the next call. The third changes when
--- the server is restarted or replaced, or recovers from a crash. The fourth is the number of connections.
+-- Check for an old snapshot. `mark` is the next transaction id as of the previous call. Returns four columns:
+-- 1. Whether a transaction, a standby or a replication slot has kept dead rows since `mark`, or for over 10,000 transactions.
+-- 2. The `mark` for the next call.
+-- 3. A value that changes when the server is restarted or replaced, or recovers from a crash.
+-- 4. The number of connections.
 select coalesce(greatest(
            max(greatest(age(backend_xmin), age(backend_xid)))
                filter (where usesysid is not null and (datname is null or datname = current_database())),
@@ -29,9 +33,14 @@ from pg_stat_activity
 concat(extract(epoch from pg_postmaster_start_time()), ' ', min(pid) filter (where usesysid is null and datid is null))
 
 -- name: survey
--- The statement's snapshot, the first due time of a scheduled job, the first expiry time, the first transaction of a pending
--- link, and the ranges of queued jobs, each narrowed to its first and last job. A job counts although a claim has locked it,
--- because that claim may be rolled back. The last column has the ranges of held jobs. The tasks in `skip` are left out.
+-- Take a survey. Returns six columns:
+-- 1. The statement's snapshot.
+-- 2. The first due time of a scheduled job.
+-- 3. The first expiry time.
+-- 4. The lowest `changed_by` of a pending link or, without such a link, the next transaction id.
+-- 5. The ranges of queued jobs, each narrowed to its first and last job. The tasks in `skip` are left out. A job counts even if
+--    a claim has locked it, because that claim may be rolled back.
+-- 6. The ranges of held jobs.
 select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
        least(({first_link}), {next_xid})::text, (
     select coalesce(json_agg(json_build_array(r.queue, r.priority, head.due, head.id, tail.due)), '[]')::text
@@ -115,8 +124,9 @@ pg_snapshot_xmax(pg_current_snapshot())::text::bigint
 '00000000-0000-0000-0000-000000000000'::uuid
 
 -- fragment: changed_jobs
--- The waiting jobs whose transactions the survey did not see: later ones, those that were open, and this one. The bounds are
--- hidden from the planner, whose statistics on this column are always out of date.
+-- The waiting jobs that were changed by a transaction that the survey did not see. Such a transaction came after the survey,
+-- was open during the survey, or is the current transaction. Subqueries hide the bounds on `changed_by` from the planner, whose
+-- statistics on that column are always out of date.
 (
     select queue, priority, due, id, state, expires_at, held_limit, held_key
     from rota_jobs
@@ -245,6 +255,7 @@ cross join lateral (
 where exists (select 1 from freed)
 
 -- fragment: range_has_job
+-- True if a job is queued in the range `r`, and otherwise null.
 (select true from rota_jobs where {in_range} order by due, id limit 1)
 
 -- fragment: queued_queues_in_ranges
@@ -255,8 +266,8 @@ select distinct queue as name from ({ranges}) as r where {range_has_job}
 (select true from ({ranges}) as r where (w.queues is null or w.queues::jsonb ? r.queue) and {range_has_job} limit 1)
 
 -- fragment: is_scheduled_in_ranges
--- Whether a job is scheduled, with a lower bound that skips dead entries. The bound is the earliest due time that either the
--- survey found or a job changed since then has.
+-- Whether a job is scheduled, with a lower bound that skips dead entries. The bound is the survey's `first_due`, or the
+-- earliest due time among the scheduled jobs that have changed since the survey, whichever is earlier.
 state = 'scheduled' and due >= (select least(:first_due, min(due)) from {changed_jobs} where state = 'scheduled')
 
 -- fragment: may_expire_in_ranges
@@ -280,6 +291,7 @@ and worker is null
 stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
 
 -- fragment: first_link
+-- The lowest `changed_by` of a pending link.
 select changed_by from rota_links where changed_by is not null and stage in ('new', 'ended', 'abandoned') order by 1 limit 1
 
 -- fragment: first_link_in_ranges

@@ -22,11 +22,16 @@ part ->> 1
 part -> 3
 
 -- name: hand_over
--- Apply `rota.rules.limits.handover` to locked partitions whose permits were just freed: [name, key, declared size, tasks]. Returns
--- the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a recheck.
+-- Claim waiting jobs with the permits that were just freed in these locked partitions, by the rule
+-- `rota.rules.limits.handover`.
+-- A given partition is [name, key, declared size, tasks], where `tasks` are the tasks that have no other limit.
+-- Returns the claimed jobs, each with its partition. A partition that is left with capacity and held jobs is marked for a
+-- recheck.
 -- Only the chosen jobs are locked: a concurrent claim would skip any other locked job and might find the queue empty.
 with recursive freed as materialized (
-    -- Each partition with its free capacity. Its size is the key's own, or else the limit's stored one, or else the declared one.
+    -- Each partition with its free capacity, which is its size minus the permits in use. The size is the first of these that
+    -- exists: the size stored for the key, the size stored for the limit, and the declared size.
+    -- `stale` has the ids of the permit rows to delete. `next` and `oldest` are for a new permit row: see `permit_rows`.
     select r.name, r.key, {freed_partition.tasks} as tasks, r.closed, p.stale, p.next, p.oldest,
            coalesce(substring({key_size} from '^[0-9]+$')::bigint,
                     (select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
@@ -63,8 +68,9 @@ with recursive freed as materialized (
     from (
         select name, key, tasks, closed, free from freed
         union all
-        -- Another due partition is listed as closed, with no tasks and one free permit. Its first job is then not eligible, and
-        -- stops the handover.
+        -- The handover must not overtake the first held job of another due partition. So that partition is listed with one free
+        -- permit, which makes `chosen` consider that job. It is also listed as closed and with no tasks, which makes the job
+        -- ineligible, so that `chosen` stops there.
         select name, key, '[]', true, 1 from other_due where exists (select 1 from freed)
     ) as p
     where {is_unsurveyed}
@@ -76,7 +82,9 @@ with recursive freed as materialized (
     from hop
     where queue is not null
 ), waiting as materialized (
-    -- The first held jobs and their queued rivals. A job is `eligible` if this worker may claim it with a freed permit.
+    -- The first held jobs, and the first queued jobs, which a held job must not overtake. A job is `eligible` if this worker
+    -- may claim it with a freed permit. A queued job belongs to a freed partition if that partition held it last. Any other
+    -- queued job has a null `name`, and is not eligible.
     select *, row_number() over (partition by name, key order by priority desc, due, id) as position
     from (
         select j.id, j.priority, j.due, name, key, free, true as held,
@@ -91,8 +99,8 @@ with recursive freed as materialized (
         ) as f on true
     ) as either
 ), chosen as materialized (
-    -- Take the jobs that belong to no partition, or whose partition has capacity for them, in claim order. Stop before the
-    -- first job that is not eligible.
+    -- Go through the waiting jobs in claim order, and pass over those for which their partition has no capacity. Take the
+    -- others until the first job that is not eligible.
     select id
     from (
         select id, priority, due, bool_and(eligible) over (order by priority desc, due, id) as reached
@@ -142,8 +150,8 @@ with recursive freed as materialized (
     insert into rota_rooms (name, key, look_at)
     select name, key, case when sum(held) > 0 or {holds_unseen_jobs} then :now end
     from (
-        -- The sums give each partition's remaining capacity and held jobs: its free capacity, plus each held job that was seen,
-        -- minus each job that was claimed.
+        -- `sum(free)` is a partition's remaining capacity: its free capacity minus the jobs that were claimed. `sum(held)` is
+        -- its remaining held jobs: the held jobs in `waiting` minus those of them that were claimed.
         select name, key, free, 0 as held from freed
         union all
         select name, key, 0, 1 from waiting where held
@@ -160,6 +168,7 @@ with recursive freed as materialized (
 select * from taken
 
 -- fragment: successors
+-- The held jobs that are next in line. `held_ranges.sql` has the `_in_ranges` form of this fragment.
 {successors_by_hop}
 
 -- fragment: successors_by_hop
@@ -196,4 +205,5 @@ where not array[q.name, {all_queues}] && {skipped_queues}
 update rota_jobs set claimed_at = (:jobs ->> (id::text))::bigint where id in :ids
 
 -- fragment: size_entries
+-- The `entries` of the queries in `key_sizes.sql`, as rows.
 select entry ->> 0 as name, entry ->> 1 as key, entry ->> 2 as size from jsonb_array_elements(:entries) as entry

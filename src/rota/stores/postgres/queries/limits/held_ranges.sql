@@ -1,7 +1,8 @@
 -- Postgres's queries for finding held jobs without reading dead index entries, as `ranges.sql` does for queued ones.
 --
--- A limit may have any number of keys, so a survey covers only the partitions that its worker has used lately. `held_ranges`
--- has their ranges, by limit and key. The held jobs of other partitions are read from the start of the index.
+-- A survey records the ranges of the index that have held jobs. A limit may have any number of keys, so a survey covers only
+-- the partitions that its worker has used lately. The parameter `:held_ranges` has their ranges, by limit and key. The held
+-- jobs of other partitions are read from the start of the index.
 --
 -- A fragment whose name ends in `_in_ranges` replaces the fragment without that ending, in the `_in_ranges` form of a query.
 -- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
@@ -128,10 +129,12 @@ select id from rota_jobs where {in_held_range} and {is_known_task} order by due,
 ) or (:held_ranges -> (part ->> 0) -> (part ->> 1) is null or {is_other_server}) and {has_held_job}
 
 -- fragment: is_other_server
--- Nothing rechecks a partition that seemed to hold no jobs, so a survey from before a crash must not decide that.
+-- Whether the server has crashed, restarted or been replaced since the survey. Such a survey may miss held jobs. It must not
+-- decide that a partition holds no jobs, because nothing rechecks that partition afterwards.
 (select {server} from pg_stat_activity) <> :server
 
 -- fragment: holds_unseen_jobs_in_ranges
+-- Whether the survey is from another run of the server, and the partition holds a job that `hand_over` has not claimed.
 {is_other_server} and (
     select true
     from rota_jobs

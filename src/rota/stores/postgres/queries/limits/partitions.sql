@@ -18,8 +18,9 @@ select 1 from rota_rooms as r where {partition_is_due} limit 1
 select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit for update skip locked
 
 -- name: candidates
--- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The columns are
--- read as the rows are locked: a second read would see the snapshot from the start of the query.
+-- The first queued jobs of these queues, as they will be once claimed, and the partition that last held each. The subquery that
+-- locks a row also reads its columns, and so gets their latest values. A separate read would get the values in the query's
+-- snapshot, which may be older.
 with listed as (
     select first.*
     from unnest(:queues) as q (name)
@@ -43,9 +44,9 @@ with listed as (
 
 -- name: lock_partitions
 -- Lock these partitions in sorted order, creating missing ones: [name, key, …]. `do update … where false` locks an existing row
--- without changing it. Unless a lock timeout is already set, the query sets one that is longer than the idle timeout. Otherwise
--- workers that wait for a frozen worker could use up a pooler's connections, and leave none with which to terminate the frozen
--- worker's session.
+-- without changing it. Unless a lock timeout is already set, the query sets one that is longer than the idle timeout. Without a
+-- lock timeout, workers that wait for a frozen worker could use up a pooler's connections, and leave none with which to
+-- terminate the frozen worker's session.
 insert into rota_rooms (name, key)
 select part ->> 0, part ->> 1
 from jsonb_array_elements(:partitions) as part
@@ -64,8 +65,8 @@ o.part ->> 1
 (o.part ->> 2)::bigint
 
 -- name: partition_usage
--- The state of these partitions: [name, key, threshold]. If a partition has more permits than its threshold, its running jobs
--- are counted, and the ids of permit rows without a running job are returned.
+-- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
+-- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
        p.taken + t.taken, c.running + t.taken, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
 from jsonb_array_elements(:partitions) as o (part)
@@ -147,7 +148,8 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
 -- name: release_held
 -- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
 -- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
--- A job that `lock_holder` has locked is requeued too, to be claimed after that commit, but does not count towards `many`.
+-- A job that another transaction has locked with `lock_holder` is requeued too, but does not count towards `many`. That job can
+-- be claimed only after the other transaction has ended.
 {held_queues}
 update rota_jobs
 set state = 'queued'
@@ -155,9 +157,9 @@ where id = any(array({released}))
 returning queue, task
 
 -- name: recheck_partitions
--- Mark those of these partitions that hold jobs for a recheck, and wake idle workers: [name, key]. Conflicting rows are locked
--- in sorted order and then tested as the last claim left them, whatever this query's snapshot has. The lock timeout is as in
--- `lock_partitions`.
+-- Mark each of these partitions, [name, key], for a recheck if it holds jobs, and wake idle workers. `on conflict` locks the
+-- existing rows in sorted order. It then tests the `look_at` that the last claim left, even if this query's snapshot is older
+-- than that claim. The lock timeout is as in `lock_partitions`.
 with opened as (
     insert into rota_rooms (name, key)
     select part ->> 0, part ->> 1
@@ -199,10 +201,11 @@ entry ->> 4
 (entry ->> 5)::integer
 
 -- name: charge
--- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
--- names a job applies only if that claim is current.
+-- Charge extra units of a rate limit to locked partitions, and mark the partitions for a recheck.
+-- An entry is [name, key, units, span, job, claim], where `span` is how much longer the partition must be kept.
+-- An entry that names a job applies only if the job's claim is current.
 -- The partitions exist already, so the insert always takes its update branch. There, `excluded.used` and `excluded.keep_until`
--- carry the amounts to add. A null `used` means one unit.
+-- carry the amounts to add. If the stored `r.used` is null, one unit is in use.
 insert into rota_rooms as r (name, key, used, keep_until)
 select {charge_entry.name}, {charge_entry.key}, sum({charge_entry.units}), max({charge_entry.span})
 from jsonb_array_elements(:entries) as entry
