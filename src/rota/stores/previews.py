@@ -37,6 +37,7 @@ def whole_result(store: object, link: Link) -> str | None:
     if not isinstance(link.result, Cut):
         return link.result
     whole_store = extended(cast("_Previews", store).whole)
+    # Read the first link after the previous number. That is this link, unless this link is gone.
     previous = (link.name, link.n - 1)
     found = whole_store.links(link.job, 1, link.name, previous)
     return next((each.result for each in found if each.n == link.n), None)

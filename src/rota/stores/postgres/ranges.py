@@ -1,10 +1,12 @@
 """Keeps the dead index entries of finished jobs out of a worker's queries while some client holds an old snapshot.
 
-Postgres cannot remove dead entries meanwhile, so a query from the start of an index reads them all. Instead, a *survey* records
-the ranges of the indexes that have waiting jobs, and the survey's own snapshot. Every job carries the id of the transaction
-that gave the job its position in the index. So a waiting job is either within the ranges, or has a transaction id that the
-snapshot did not see. The queries of `ranges.sql` read only those two sets of jobs. This works with a survey of any age, and
-needs no notification. Links that have to be settled, and the held jobs of the partitions in use, are found in the same way.
+Postgres cannot remove dead entries meanwhile, so a query from the start of an index reads them all. To avoid that, a *survey*
+records the index ranges in which jobs are waiting. The survey also records its own snapshot.
+
+Every job carries the id of the transaction that gave the job its position in the index. So a waiting job is either within the
+ranges, or has a transaction id that the survey's snapshot did not see. The queries of `ranges.sql` read only those two sets of
+jobs. This works with a survey of any age, and needs no notification. The same method finds the held jobs of the partitions in
+use, and the links between jobs that `promote` has yet to process.
 
 A claim has to read past the jobs of a paused or unknown task, just as it reads past dead entries. Claims that skip tasks
 therefore have a survey of their own, whose ranges leave those tasks out. Releases of held jobs that skip tasks also have
@@ -30,7 +32,7 @@ from rota.stores.sql.rows import MERGE_FROM, as_json
 _CHECK_INTERVAL = 2.0
 """The minimum interval, in seconds, between checks for an old snapshot."""
 _CONNECTIONS_PER_CALL = 20
-"""Spaces out the checks: the calls of `update` between two checks are the server's connections divided by this number.
+"""Spaces out the checks while no survey is needed: for every this many server connections, one more call of `update` must pass.
 
 A check reads a row for each connection. Without this spacing, the cost of idle workers' checks would grow with the square of
 the number of workers.
@@ -86,31 +88,40 @@ _Held = Mapping[_Partition, Sequence[Range]]
 
 class _Survey(NamedTuple):
     params: Params
+    """The parameters that the queries of `ranges.sql` take from the survey, including the ranges of queued jobs."""
     queues: frozenset[str]
+    """The queues that have a range."""
     held: _Held
+    """The ranges of held jobs, by partition."""
     stale_at: float
+    """The monotonic time at which the survey is due for renewal."""
 
 
 class Ranges:
     """The latest survey of a store, if it needs one. Thread-safe. `read` runs a query on a connection of the pool.
 
-    An instance with `skip` serves only the claims whose `skip` parameter has the same value. An instance with `skip_held`
-    likewise serves only the releases of held jobs that skip those tasks. Both kinds always need a survey.
+    A store creates one instance, without `skip` or `skip_held`. That instance creates and updates nested instances for the
+    queries that skip tasks. A nested instance always needs a survey, even without an old snapshot. There are two kinds:
+
+    - An instance with `skip` serves the claims whose `skip` parameter has that value. It is kept in `_skipping`.
+    - An instance with `skip_held` serves the releases of held jobs whose `skip` parameter has that value. It is kept in
+      `_skipping_held`.
     """
 
     def __init__(self, read: Callable[[str, Params], list[Row]], skip: str | None = None, skip_held: str | None = None) -> None:
         self._read = read
         self._skip = skip
         self._skipping: Ranges | None = None
-        """The ranges for the latest claim, if that claim skipped tasks."""
+        """The nested instance for the latest claim, if that claim skipped tasks."""
         self._skip_held = skip_held
         self._skipping_held: dict[str, Ranges] = {}
-        """The ranges for the recent releases that skipped tasks, keyed by their `skip` parameter."""
+        """The nested instances for the recent releases that skipped tasks, keyed by their `skip` parameter."""
         self._lock = threading.Lock()
         self._survey: _Survey | None = None
         self._check_at = 0.0
         self._full_survey_at = 0.0
         self._needed_until = 0.0
+        """The monotonic time until which a survey is needed."""
         if skip is not None or skip_held is not None:
             self._needed_until = math.inf
         self._old_snapshot_since = math.inf
@@ -134,7 +145,7 @@ class Ranges:
             skipping.update()
         for skip, ranges in self._skipping_held.copy().items():
             ranges.update()
-            if not ranges._uses:
+            if not ranges._uses:  # no recent release has used this instance
                 self._skipping_held.pop(skip, None)
         # If the lock is taken, another thread is already updating the survey.
         if not self._lock.acquire(blocking=False):
@@ -142,14 +153,14 @@ class Ranges:
         try:
             now = monotonic()
             self._calls_until_check -= 1
-            needed = self._old_snapshot_since < math.inf or now < self._needed_until
-            if now >= self._check_at and (needed or self._calls_until_check <= 0):
+            ignores_call_count = self._old_snapshot_since < math.inf or now < self._needed_until
+            if now >= self._check_at and (ignores_call_count or self._calls_until_check <= 0):
                 self._check(now)
             if now >= self._needed_until:
                 self._drop()
             elif now >= self._full_survey_at:
                 # A full survey reads the whole indexes. One range more than the maximum shows that there are too many.
-                self._renew("survey", {"limit": _MAX_RANGES + 1}, {})
+                self._renew("survey", {"limit": _MAX_RANGES + 1}, {})  # no held ranges are carried over
                 self._full_survey_at = now + max(_FULL_SURVEY_INTERVAL, (monotonic() - now) / _FULL_SURVEY_SHARE)
             elif self._survey is not None and now >= self._survey.stale_at:
                 # A renewal reads only the known ranges and the jobs that have changed since.
@@ -199,13 +210,15 @@ class Ranges:
         if survey is None:
             return query, params
         if query in _CLAIMS:
-            # Only the queues that have jobs add to a claim's cost here, so only they decide whether to merge.
-            busy = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
-            if len(busy) < MERGE_FROM or not query.endswith("_merged"):
+            # Within ranges, only the queues that have jobs add to a claim's cost. A merged claim stays merged if there are
+            # enough such queues. Every other claim takes its basic form.
+            busy_queues = survey.queues.intersection(cast("Sequence[str]", params["queues"]))
+            stays_merged = len(busy_queues) >= MERGE_FROM and query.endswith("_merged")
+            if not stays_merged:
                 query = _CLAIMS[query]
         elif query in _READING_HELD:
             partitions = _partitions(params)
-            if survey is self._survey:
+            if survey is self._survey:  # uses of a nested instance's survey are counted by `_survey_for_release`
                 self._count_uses(partitions)
             params = {**params, "held_ranges": _held_json(survey.held, partitions)}
         return query + IN_RANGES, {"skip": None, **params, **survey.params}
@@ -236,8 +249,8 @@ class Ranges:
         partitions = self._busiest_partitions()
         new = [partition for partition in partitions if partition not in known]
         params = {**params, "held_ranges": _held_json(known, partitions), "partitions": as_json(new), "many": _MAX_HELD_RANGES}
-        [(*surveyed, found, held)] = self._read(query, {**params, "skip": self._skip, "skip_held": self._skip_held})
-        ranges = coalesce(msgspec.json.decode(found, type=list[Range]))
+        [(*surveyed, ranges_json, held_json)] = self._read(query, {**params, "skip": self._skip, "skip_held": self._skip_held})
+        ranges = coalesce(msgspec.json.decode(ranges_json, type=list[Range]))
         if len(ranges) > _MAX_RANGES:
             self._survey = None
             return
@@ -247,7 +260,7 @@ class Ranges:
         self._survey = _Survey(
             params=dict(zip(_SURVEYED, surveyed, strict=True), ranges=as_json(ranges), server=self._server),
             queues=frozenset(each.queue for each in ranges),
-            held=_parse_held(held, partitions),
+            held=_parse_held(held_json, partitions),
             stale_at=now + interval,
         )
 
@@ -265,7 +278,7 @@ def coalesce(ranges: Sequence[Range]) -> list[Range]:
     """
     joined: list[Range] = []
     for _, group in groupby(sorted(ranges), lambda each: (each.queue, each.priority)):
-        band = list(group)
+        band = list(group)  # the ranges of one queue and priority, by due time
         # The differences are negative, so the widest gap sorts first.
         gaps = sorted((band[at - 1].last_due - band[at].due, at) for at in range(1, len(band)))
         cuts = sorted(at for _, at in gaps[: _RANGES_PER_PRIORITY - 1])

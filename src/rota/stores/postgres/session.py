@@ -31,8 +31,8 @@ class Session:
         if self.lock_timeout is not None:
             first_query, _ = calls[0]
             at = 1 if first_query == "begin" else 0  # the setting must be inside the transaction
-            limit = ("set_lock_timeout", {"timeout": self.lock_timeout})
-            self._pipeline.send(self.queries, [*calls[:at], limit, *calls[at:]], durable)
+            set_timeout = ("set_lock_timeout", {"timeout": self.lock_timeout})
+            self._pipeline.send(self.queries, [*calls[:at], set_timeout, *calls[at:]], durable)
             results = self._pipeline.results()
             # The caller expects no result for the added setting.
             del results[at]
@@ -61,7 +61,8 @@ class Session:
     def _pin_backend(self) -> None:
         """Set up a transaction behind a pooler, and record the process id of its backend.
 
-        The deadline's probe needs the id, because the statements that psycopg sends lack the connection's marker.
+        When a reply is overdue, `Backend` asks the server whether the query is still running. Behind a pooler, it usually finds
+        the query by a marker in the query's text. The statements that psycopg sends lack the marker, so it needs the id.
         """
         connection = self._pipeline.driver()
         cursor = connection.execute(f"{POOLED_SETTINGS}; select pg_backend_pid()")
@@ -77,7 +78,7 @@ class Transaction:
     """A transaction over several round trips. BEGIN is sent with the first and COMMIT with the last.
 
     If not `durable`, the commit does not wait for the disk. Postgres aborts the transaction if this process stalls inside it.
-    A transaction that is left uncommitted is rolled back, because the pool closes its connection.
+    If the caller never commits, the pool closes the connection, which rolls the transaction back.
 
     `adapt` may replace the calls before they are sent.
     """
@@ -97,7 +98,7 @@ class Transaction:
             return self._session.send(calls)
         self._begun = True
         results = self._session.send([("begin", {}), self._settings, *calls])
-        return results[1:]  # drops the result of BEGIN; the settings have none
+        return results[1:]  # drops the result of BEGIN; the pipeline has already discarded that of `_settings`
 
     def send_and_commit(self, calls: Sequence[Call]) -> list[list[Row]]:
         results = self.send([*calls, ("commit", {})])

@@ -97,17 +97,17 @@ def open_postgres(
     integer("max_size", max_size, least=1)
     flag("migrate", migrate)
     parsed = read_url(url)
-    name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
-    queries = Queries(name, notify=_flag(parsed, "notify", notify) is not False)
+    schema_name = _schema(text("schema", schema) or parsed.options.get("schema") or "public")
+    queries = Queries(schema_name, notify=_flag(parsed, "notify", notify) is not False)
     if connect_timeout is not None:
         connect_timeout = min(integer("connect_timeout", connect_timeout, least=1), MAX_TIMEOUT)
-    timeout = reply_seconds(reply_timeout, timeout)
+    reply_timeout = reply_seconds(reply_timeout, timeout)
     login = Login(password, _parameters)
-    pool = Pool(parsed, _settings(parsed, connect_timeout, login), _flag(parsed, "pooler", pooler), max_size, timeout)
+    pool = Pool(parsed, _settings(parsed, connect_timeout, login), _flag(parsed, "pooler", pooler), max_size, reply_timeout)
     listen_pool = None
-    if (direct := _listen_url(parsed, listen_url, name)) is not None:
+    if (direct := _listen_url(parsed, listen_url, schema_name)) is not None:
         settings = _settings(direct, connect_timeout, login.for_other_url())
-        listen_pool = Pool(direct, settings, _flag(direct, "pooler", None), 1, timeout)
+        listen_pool = Pool(direct, settings, _flag(direct, "pooler", given=None), max_size=1, timeout=reply_timeout)
     return PostgresStore(PostgresDatabase(parsed.redacted, queries, pool, migrate, listen_pool))
 
 
@@ -131,7 +131,7 @@ class PostgresStore(SqlStore):
         return PostgresStore(self._database.clone())
 
     def rest_until_needed(self, worker: str, poll: Micros) -> None:
-        self._database.set_idle(worker, True, poll)
+        self._database.set_idle(worker, asleep=True, poll=poll)
 
     def promote_for_others(self, limit: int, now: Micros | None = None) -> Promoted:
         return self._promote(limit, now, claimant=None)
@@ -144,6 +144,7 @@ class PostgresStore(SqlStore):
         ids = list(claims)
         give_up_at = monotonic() + _SHIELD_WAIT
         while True:
+            # The query skips the jobs that are locked, and returns their ids. Only those jobs are tried again.
             [locked] = self._database.send([("shield_jobs", params | {"ids": ids})], durable=False)
             ids = [id for (id,) in locked]
             if not ids or monotonic() >= give_up_at:
@@ -163,6 +164,7 @@ class PostgresStore(SqlStore):
             remaining = Peekable(jobs)
             first = remaining.chunk(_MAX_BUFFERED)
             if (following := remaining.head) is not None:
+                # These are too many jobs to keep for a second try, so this insert waits for any lock in the server.
                 return self._database.insert(chain(first, [following], remaining.rest), now)
             jobs = first
         # Only a job with a key, a sequence or a request can have to wait for another transaction's lock.
@@ -215,11 +217,11 @@ class PostgresStore(SqlStore):
         The worker keeps running when the server crashes. If the crash lost appended items, the worker would continue with the
         next item and leave a gap.
         """
-        return self._try(lambda store: store.append_links(worker, job, claim, known, links, True), _BRIEF)
+        return self._try(lambda store: store.append_links(worker, job, claim, known, links, durable=True), _BRIEF)
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
         [(_, may_lock)] = self._database.read("may", {"schema": self._database.schema_name, "table": "rota_jobs"})
-        if not may_lock:
+        if not may_lock:  # the query finds locked jobs by trying to lock them, which a read-only session may not do
             return []
         return [LockedJob(*row) for row in self._database.read("locked_jobs", {"job_id": id})]
 
@@ -237,8 +239,8 @@ class PostgresStore(SqlStore):
     def _patiently(self, call: Callable[[SqlStore], T]) -> T:
         """Make the call, waiting for locks as long as the database's settings allow.
 
-        After a brief first try, one call at a time may wait in the server, if a connection is spare. Other calls poll. The loop
-        ends when a try succeeds, or raises `Locked` when the database's own timeout has passed.
+        After a brief first try, one call at a time may wait in the server, if a connection is spare. Other calls poll until a
+        try succeeds. A call that polls raises `Locked` once the database's own timeout has passed.
         """
         began = monotonic()
         lock_timeout = _BRIEF

@@ -48,6 +48,7 @@ class TransferLocker:
         self._queries = session.queries
         self._function = f"{session.queries.quoted}.rota_sealed"
         self._table = ""
+        """The table that `_lock` last tried to lock. The error for a timeout names it."""
 
     def acquire(self, lock: TransferLock) -> None:
         self._transaction(lambda: self._acquire(lock))
@@ -62,11 +63,11 @@ class TransferLocker:
                 self._session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
                 return func()
         except psycopg.errors.LockNotAvailable as error:
-            users = self._session.run("table_lock_holders", {"table": self._queries.table(self._table)})
+            holders = self._session.run("table_lock_holders", {"table": self._queries.table(self._table)})
             raise StoreUnavailable(
                 f"cannot lock the store for a transfer: transactions that write to {self._table} of Postgres at "
-                f"{self._location} did not end within {_LOCK_TIMEOUT:g} s: {describe_holders(users)}. Wait until the lock is "
-                f"released, or {how_to_terminate(users)}, and try again"
+                f"{self._location} did not end within {_LOCK_TIMEOUT:g} s: {describe_holders(holders)}. Wait until the lock is "
+                f"released, or {how_to_terminate(holders)}, and try again"
             ) from error
         except psycopg.errors.InsufficientPrivilege as error:
             detail = " ".join(str(error).split())
@@ -105,6 +106,7 @@ class TransferLocker:
         return True
 
     def _lock(self, mode: str) -> None:
+        """Take a Postgres table lock on each of the tables, until the transaction ends."""
         for table in TABLES:
             self._table = table
             self._execute(f"lock table {self._queries.table(table)} in {mode} mode")

@@ -81,8 +81,8 @@ class PostgresUrl(Struct, frozen=True):
         if len(ports) == 1:
             # A single port applies to every host.
             ports *= len(self.hosts)
-        named = (_server(host, port) for host, port in zip(self.hosts, ports, strict=False))
-        return f"{','.join(named)}/{self.known.get('dbname') or self.known.get('user') or ''}"
+        servers = (_server(host, port) for host, port in zip(self.hosts, ports, strict=False))
+        return f"{','.join(servers)}/{self.known.get('dbname') or self.known.get('user') or ''}"
 
 
 def read_url(url: str) -> PostgresUrl:
@@ -93,20 +93,20 @@ def read_url(url: str) -> PostgresUrl:
     scheme = found["scheme"].lower()
     user = found["user"]
     password = found["password"] or ""
-    where, _, query = found["rest"].partition("?")
+    where, _, query = found["rest"].partition("?")  # `where` is "hosts/database"
 
-    # Each `part` is one parameter, as `name=value`.
-    named = [(unquote(part.partition("=")[0]), _escape_value(part)) for part in query.split("&") if part]
-    options = {name: unquote(part.partition("=")[2]) for name, part in named if name in _ROTA_OPTIONS}
-    without_secrets = [part for name, part in named if name not in _SECRET]
-    for_libpq = [part for name, part in named if name not in _ROTA_OPTIONS]
-    for_libpq_without_secrets = [part for name, part in named if name not in _ROTA_OPTIONS and name not in _SECRET]
+    # Each parameter is a pair of its name and its `part` of the query, which is the whole `name=value`.
+    parameters = [(unquote(part.partition("=")[0]), _escape_value(part)) for part in query.split("&") if part]
+    options = {name: unquote(part.partition("=")[2]) for name, part in parameters if name in _ROTA_OPTIONS}
+    without_secrets = [part for name, part in parameters if name not in _SECRET]
+    for_libpq = [part for name, part in parameters if name not in _ROTA_OPTIONS]
+    for_libpq_without_secrets = [part for name, part in parameters if name not in _ROTA_OPTIONS and name not in _SECRET]
     _check_no_stray_password(user, password, where, without_secrets)
 
-    # An error may quote a parameter's name only if the URL's query can hold no password: after an unescaped & or ?, the rest of
-    # a password looks like a parameter.
-    quotable = "@" not in query and not any(name in _SECRET for name, _ in named)
-    known = _parsed(_joined(scheme, user, "", where, for_libpq_without_secrets), quotable)
+    # If a password has an unescaped & or ?, the rest of the password looks like a parameter. So an error may quote a
+    # parameter's name only if the query shows no sign of a password: no @, and no secret parameter.
+    quotable = "@" not in query and not any(name in _SECRET for name, _ in parameters)
+    known = _parsed(_joined(scheme, user, password="", where=where, parts=for_libpq_without_secrets), quotable)
     conninfo = _joined(scheme, user, password, where, for_libpq)
     # The secrets must not change how libpq reads the rest of the URL.
     with_secrets = _parsed(conninfo, quotable=False)
@@ -119,7 +119,7 @@ def read_url(url: str) -> PostgresUrl:
     if "@" in database and may_have_password:
         redacted = f"{scheme}…@{database.rpartition('@')[2]}"
         return PostgresUrl(conninfo, redacted, options, _with_defaults(known), ambiguous=True)
-    redacted = _joined(scheme, user, "", where, without_secrets)
+    redacted = _joined(scheme, user, password="", where=where, parts=without_secrets)
     return PostgresUrl(conninfo, redacted, options, _with_defaults(known))
 
 
@@ -204,5 +204,5 @@ def _service_params(service: str) -> dict[str, str]:
 
 def _server(host: str, port: str) -> str:
     is_ipv6 = ":" in host and "/" not in host
-    named = f"[{host}]" if is_ipv6 else (host or "localhost")
-    return f"{named}:{port}" if port else named
+    shown_host = f"[{host}]" if is_ipv6 else (host or "localhost")
+    return f"{shown_host}:{port}" if port else shown_host

@@ -1,4 +1,9 @@
-"""The Redis worker channel: one connection for requests and one for notifications."""
+"""The Redis worker channel: one connection for requests and one for notifications.
+
+There are two kinds of notification. A *broadcast* wakes all idle workers, which then claim. A *delivery* goes to one worker's
+private channel, and contains a job that is already claimed for that worker. A worker gets a delivery only after it has made an
+*offer* to run the next job.
+"""
 
 from __future__ import annotations
 
@@ -67,9 +72,11 @@ class FinishReply(Struct, array_like=True, frozen=True):
     """The reply of `finish_and_claim.lua`."""
 
     stale: list[str]
+    """The ids of the jobs whose completions were rejected, because the worker no longer holds their claims."""
     promote: bool
     claimed: list[records.JobReply]
     partitions: list[tuple[str, str]] = []
+    """After a handover, the partition of each job in `claimed`. Otherwise empty."""
     needs_admit: bool = False
     next_in: Micros | None = None
 
@@ -80,8 +87,8 @@ _decode_reply = msgpack.Decoder(FinishReply).decode
 class RedisChannel:
     """A `WorkerChannel` for Redis. Notifications need a second connection, since a subscribed one cannot run commands.
 
-    A worker that goes idle with a claim ready offers to run the next job. The insert script claims that job for the worker and
-    delivers it in the notification. The request that records the job's outcome makes the next offer.
+    An idle worker that wants more jobs makes an offer. The insert script claims the next job for that worker and delivers it.
+    The request that records the job's outcome makes the next offer.
 
     Some versions of Redis refuse subscriptions at their memory limit. The worker then polls and makes no offer.
     """
@@ -161,34 +168,34 @@ class RedisChannel:
         return self._with_delivered(request.worker, finish_result(request.ends, reply))
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
-        """Wait for a notification, a reply or `bell`.
+        """Wait for a notification, a reply or `bell`, and send the claim `when_rung` if a broadcast has arrived.
+
+        With `when_rung`, the worker offers to run the next job while it waits. Without `when_rung`, the worker wants no jobs:
+        once no request is pending, its offer is withdrawn and any delivered jobs are released.
 
         Returns true if a broadcast has arrived. If `when_rung` is given, also returns true if a job has been delivered.
-
-        `when_rung` is the claim to send after a broadcast. While the worker waits with such a claim, it offers to run the next
-        job.
         """
         with self._client.connections.errors:
             if not self._gets_broadcasts:
                 timeout = min(timeout, self._retry_broadcasts())
-            notified = self._poll_notifications()
+            got_broadcast = self._poll_notifications()
             if when_rung is None and not self._pending:
                 self._decline()
-            elif when_rung is not None and not (notified or self._delivered):
+            elif when_rung is not None and not (got_broadcast or self._delivered):
                 self._offer(Offer.of(when_rung))
             timeout = min(timeout, self._requests.keep_alive(), self._subscriber.keep_alive())
-            notified |= self._poll_notifications()  # a ping's reply may have been read together with a message
+            got_broadcast |= self._poll_notifications()  # a ping's reply may have been read together with a message
             # Several replies may have arrived together. `ready` also reads the reply to a ping.
-            has_reply = self._requests.ready or (not self._pending and bool(self._delivered))
-            if not (notified or has_reply):
+            has_reply_or_delivery = self._requests.ready or (not self._pending and bool(self._delivered))
+            if not (got_broadcast or has_reply_or_delivery):
                 bell.wait(timeout, self._requests.socket, self._subscriber.socket)
-                notified = self._poll_notifications()
-        if when_rung is not None and notified:
+                got_broadcast = self._poll_notifications()
+        if when_rung is not None and got_broadcast:
             self.post(when_rung.worker, [], when_rung)
         elif when_rung is not None and self._delivered:
             # Nothing is sent. The request without a payload makes `answered` return the delivered jobs.
-            self._pending.append(PendingRequest(when_rung.worker, (), None))
-        return notified or (when_rung is not None and bool(self._delivered))
+            self._pending.append(PendingRequest(when_rung.worker, ends=(), payload=None))
+        return got_broadcast or (when_rung is not None and bool(self._delivered))
 
     def close(self) -> None:
         self._requests.close()
@@ -226,8 +233,8 @@ class RedisChannel:
     def _subscribe(self, channel: str) -> bool:
         """Subscribe to a channel, and return `False` if the server refuses because it is at its memory limit.
 
-        This waits for the server's confirmation. Otherwise a job could be delivered only to an earlier connection that this one
-        has replaced.
+        This waits for the server's confirmation. Until then, the channel's only subscriber may be an earlier connection that
+        this one has replaced, so a delivered job would not reach the worker.
         """
         self._subscriber.send(command(self._client.subscribe, self._client.key(channel)))
         try:
@@ -255,8 +262,8 @@ class RedisChannel:
         """Read pending notifications and return whether any was a broadcast. Delivered jobs are buffered."""
         while self._subscriber.ready:
             self._read_notification()
-        notified, self._notified = self._notified, False
-        return notified
+        got_broadcast, self._notified = self._notified, False
+        return got_broadcast
 
     def _read_notification(self) -> object:
         """Read one message or reply from the subscriber, and return its kind."""
@@ -281,9 +288,9 @@ class RedisChannel:
             return result
         own = [(job, permits) for owner, job, permits in self._delivered if owner == worker]
         self._delivered = []
-        places = {job.id: permits for job, permits in own if permits}
+        permits_by_job = {job.id: permits for job, permits in own if permits}
         claimed = [job for job, _ in own]
-        return replace(result, claimed=[*claimed, *result.claimed], places={**places, **result.places})
+        return replace(result, claimed=[*claimed, *result.claimed], places={**permits_by_job, **result.places})
 
     def _resend(self, request: PendingRequest) -> object:
         """Load the script and resend the request on a connection with no pending replies. Return the reply."""
@@ -300,7 +307,8 @@ def finish_arguments(
     cooldowns = [(*partition, end.closes_for) for end in ends for partition in end.closes]
     successes, other_ends = records.encode_completions(ends)
     if ask is None or ask.limit <= 0 or not ask.queues or ask.ample is not None:
-        # This request claims nothing. Only such a request can make or keep an offer.
+        # This request claims nothing, which includes a claim that sets `ample`; see `ClaimRequest.ample`.
+        # Only a request that claims nothing can make or keep an offer.
         queues: Sequence[str] = ()
         limit, skip_paused = 0, False
         max_bytes = handover = skip_tasks = None
@@ -325,9 +333,9 @@ def finish_result(ends: Sequence[Completion], reply: object) -> FinishResult:
     """Decode the reply of `finish_and_claim.lua`."""
     assert isinstance(reply, bytes)
     found = _decode_reply(reply)
-    counted = frozenset(end.id for end in ends)
+    accepted = frozenset(end.id for end in ends)
     claimed = [records.claimed(each) for each in found.claimed]
     permits: dict[str, Permits] = {job.id: (partition,) for job, partition in zip(claimed, found.partitions, strict=False)}
     if found.stale:
-        counted = counted.difference(map(records.canonical_id, found.stale))
-    return FinishResult(counted, claimed, permits, found.promote, found.needs_admit, found.next_in)
+        accepted = accepted.difference(map(records.canonical_id, found.stale))
+    return FinishResult(accepted, claimed, permits, found.promote, found.needs_admit, found.next_in)

@@ -45,7 +45,7 @@ class Client:
     def run(self, name: str, *values: object, now: Micros | None = None, packed: bytes = b"") -> bytes:
         """Run the named script and return its MessagePack reply.
 
-        The script's input is `now` followed by `values`. `packed` is passed unchanged as a second argument.
+        The script's `ARGV[1]` is a MessagePack array of `now` followed by `values`. Its `ARGV[2]` is `packed`, unchanged.
         """
         payload = self.encode_call(name, *values, now=now, packed=packed)
 
@@ -74,9 +74,10 @@ class Client:
         """Return a script call encoded in the Redis protocol."""
         call_prefix = self._call_prefixes.get(name)
         if call_prefix is None:
-            call_prefix = self._call_prefixes[name] = evalsha_prefix(script(name), self.base, 3 if self._mode else 2)
+            call_prefix = evalsha_prefix(script(name), self.base, argument_count=3 if self._mode else 2)
+            self._call_prefixes[name] = call_prefix
         encoded = _encode((now, *values))
-        # After the prefix come `ARGV[1]` and `ARGV[2]`, each as a bulk string: "$", the length, and the bytes.
+        # After `call_prefix` come `ARGV[1]` and `ARGV[2]`, each as a bulk string: "$", the length, and the bytes.
         return b"%b$%d\r\n%b\r\n$%d\r\n%b\r\n%b" % (call_prefix, len(encoded), encoded, len(packed), packed, self._mode)
 
     def subscription_ended(self) -> StoreUnavailable:

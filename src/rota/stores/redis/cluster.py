@@ -18,7 +18,10 @@ from rota.stores.redis.url import Address, Node, show_node
 _SLOTS = 16_384
 _MAX_SUGGESTIONS = 5
 _MAX_SUFFIX = 1_000
-"""The number at which `Cluster.facts` stops trying suffixes for the prefix. A primary with few slots may get no prefix."""
+"""`Cluster.facts` looks for key prefixes that map to other primaries by trying "prefix-1", "prefix-2" and so on.
+
+It stops at this number, so it may find no prefix for a primary that has few slots.
+"""
 
 
 class SlotRange(Struct, frozen=True):
@@ -32,7 +35,7 @@ class SlotRange(Struct, frozen=True):
 
 
 class _Members(Struct, frozen=True):
-    """What one node reported about its cluster."""
+    """A *report*: the members of a cluster, as one of its nodes lists them."""
 
     nodes: Sequence[Node] = ()
     """The addresses, starting with that of the node itself."""
@@ -59,10 +62,10 @@ class Cluster:
         known = self._known
         try:
             return self._find_owner(known, open_node)
-        except _Unrecognized as changed:
+        except _Unrecognized as error:
             # Most known nodes were removed or replaced. Start again from the report that has the most known node ids. If no
             # report has a known id, the cluster was rebuilt, and only the report of a seed is trusted.
-            closest = max(changed.reports, key=lambda report: self._closeness(report, known))
+            closest = max(error.reports, key=lambda report: self._closeness(report, known))
             shared_ids, is_seed = self._closeness(closest, known)
             if not shared_ids and not is_seed:
                 raise
@@ -76,15 +79,18 @@ class Cluster:
         """Try the known nodes and then the seeds, follow their redirects, and return a connection to the owner of the slot.
 
         A node is trusted only if its cluster has more than half of the known ids. One shared id is not enough, because a node
-        keeps its id when `CLUSTER RESET` takes it out of the cluster. Raises `_Unrecognized` if nodes replied but none was
-        trusted.
+        keeps its id when `CLUSTER RESET` takes it out of the cluster. If no id is known yet, any node is trusted. After a
+        trusted node has redirected, the next node is trusted if its cluster has the owner's id.
+
+        Raises `_Unrecognized` if nodes replied but none was trusted. After any other failure, raises the error of the owner if
+        a redirect has named one, and otherwise the error of the first node.
         """
         untried = [*known.nodes, *self._seeds]
-        expected = known.ids
+        expected_ids = known.ids
         errors: dict[Node, redis.RedisError] = {}
-        strangers: list[_Members] = []
+        untrusted_reports: list[_Members] = []
         owner: Node | None = None
-        recognized = False
+        any_trusted = False
         while untried:
             node = untried.pop(0)
             if node in errors:
@@ -93,15 +99,16 @@ class Cluster:
                 with ExitStack() as cleanup:
                     connection = cleanup.enter_context(closing(open_node(node)))
                     ranges = self._ranges(connection)
-                    members = _members(node, ranges)
-                    if expected and 2 * len(members.ids & expected) <= len(expected):
-                        strangers.append(members)
+                    report = _members(node, ranges)
+                    is_trusted = not expected_ids or 2 * len(report.ids & expected_ids) > len(expected_ids)
+                    if not is_trusted:
+                        untrusted_reports.append(report)
                         raise redis.ConnectionError(_other_cluster(node))
-                    recognized = True
+                    any_trusted = True
                     served = _range_of(self._prefix, ranges)
                     redirect = self._redirect(connection, served)
-                    self._known = members
-                    if redirect is None or served is None:
+                    self._known = report
+                    if redirect is None or served is None:  # without `served`, there is never a redirect
                         # This node is the owner, so its connection stays open.
                         cleanup.pop_all()
                         return connection
@@ -110,34 +117,37 @@ class Cluster:
                 errors[node] = redirect
                 owner = served.primary
                 untried = [owner, *self._seeds]
-                expected = frozenset(served.ids[:1])  # the owner's id
+                expected_ids = frozenset(served.ids[:1])  # the owner's id
             except redis.RedisError as error:
                 errors[node] = error
-        if strangers and not recognized:
-            raise _Unrecognized(strangers)
+        if untrusted_reports and not any_trusted:
+            raise _Unrecognized(untrusted_reports)
         raise errors[owner] if owner is not None else next(iter(errors.values()))
 
     def confirm(self, connection: Connection) -> None:
-        """Raise unless the node holds the whole store.
+        """Raise unless the node holds the whole store: it owns the slot, and the slot is not migrating to another node.
 
         The probe is a command with a key, because a node never redirects a command without one.
         """
         connection.request(self._probe)
 
     def facts(self, connection: Connection) -> dict[str, str]:
-        """Return health facts: the store's primary, and some other primaries, each with a prefix that maps to it."""
+        """Return health facts: the store's primary, and some other primaries, each with a prefix that maps to it.
+
+        The health check suggests these prefixes when several stores share a primary.
+        """
         ranges = self._ranges(connection)
         own = _primary_of(self._prefix, ranges) or connection.node
         others = {each.primary for each in ranges} - {own}
-        free: dict[Node, str] = {}
+        suggested: dict[Node, str] = {}  # a prefix for each other primary
         for suffix in range(1, _MAX_SUFFIX):
-            if len(free) == min(len(others), _MAX_SUGGESTIONS):
+            if len(suggested) == min(len(others), _MAX_SUGGESTIONS):
                 break
             prefix = f"{self._prefix}-{suffix}"
             if (primary := _primary_of(prefix, ranges)) is not None and primary != own:
-                free.setdefault(primary, prefix)
-        nodes = ", ".join(map(show_node, free))
-        return {"primary": show_node(own), "free_prefixes": ", ".join(free.values()), "free_primaries": nodes}
+                suggested.setdefault(primary, prefix)
+        nodes = ", ".join(map(show_node, suggested))
+        return {"primary": show_node(own), "free_prefixes": ", ".join(suggested.values()), "free_primaries": nodes}
 
     def _redirect(self, connection: Connection, served: SlotRange | None) -> redis.ResponseError | None:
         """Return the error with which the node redirects to the primary of `served`, or `None` if it owns the slot."""

@@ -50,7 +50,10 @@ class Connection:
         self._awaited += 1
 
     def read(self) -> object:
-        """Return the oldest unread reply: bytes, an integer, `None` or a list of these. Raises for an error reply."""
+        """Return the oldest unread reply or published message. Raises for an error reply.
+
+        The value is bytes, an integer, `None` or a list of these. The reply to a ping is never returned.
+        """
         while self._pinged and not self._messages:
             self._read_pong()
         if self._messages:
@@ -84,7 +87,8 @@ class Connection:
                 return wait
             self._ping()
         try:
-            # The wait is over once a reply can be read, or once `ready` has consumed the reply to the ping.
+            # The lambda returns whether the server has replied: either a reply can be read, or nothing is pending any more
+            # because `ready` has just consumed the reply to the ping.
             return self.deadline.check(lambda: self.ready or not (self._awaited or self._pinged), self._pending_request)
         except redis.TimeoutError:
             self.close()

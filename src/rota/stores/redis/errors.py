@@ -159,7 +159,7 @@ _KNOWN = (
         "machine's DNS",
     ),
     _known_error(
-        # OLD, like UNSHARDED below, is an error code of Rota's own, from `jobs/open.lua`.
+        # The error codes OLD and UNSHARDED do not come from Redis, but from Rota's script `jobs/open.lua`.
         r"\bOLD\b",
         "the server at {location} is older than Redis 6.2 ({detail}): use Redis 6.2 or newer, or Valkey",
         transient=False,
@@ -255,6 +255,7 @@ def translate(error: Exception, location: str, cluster: bool = False) -> StoreEr
         return locked
     known_errors = _KNOWN_ON_CLUSTER if cluster else _KNOWN
     for each in known_errors:
+        # The driver strips some error codes from its messages. `_code` puts the code back, so that patterns can match it.
         if found := each.pattern.search(f"{_code(error)}{detail}"):
             message = each.template.format(location=location, detail=detail, command=_command(detail), **found.groupdict())
             if not each.transient:

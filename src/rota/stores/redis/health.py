@@ -29,15 +29,16 @@ def report(client: Client) -> StoreHealth:
         "jobs": int(jobs) if isinstance(jobs, int) else 0,
         "memory_bytes": int(info.get("used_memory", 0)),
         "most_memory_bytes": int(info.get("maxmemory", 0)),
-        "layout": migrate.NEEDS,  # later versions only add to it, without a migration
+        "layout": migrate.NEEDS,  # the first layout version; later versions only add to it, without a migration
     }
     if (cluster := client.connections.cluster) is not None:
         facts.update(client.connections.call(cluster.facts))
     now = int(time[0]) * 1_000_000 + int(time[1])
     lock = transfer.current_lock(client)
-    lost = repair.warning(client, now)
-    found = StoreHealth.named(now, ({StoreWarning.LOST_KEYS: lost} if lost else {}) | _warnings(client, info), facts)
-    return found if lock is None else replace(found, warnings=[lock.words, *found.warnings])
+    lost_keys_message = repair.warning(client, now)
+    warnings = ({StoreWarning.LOST_KEYS: lost_keys_message} if lost_keys_message else {}) | _warnings(client, info)
+    health = StoreHealth.named(now, warnings, facts)
+    return health if lock is None else replace(health, warnings=[lock.words, *health.warnings])
 
 
 def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str]:
@@ -99,7 +100,9 @@ def _writes_snapshots(client: Client) -> bool:
         found = client.send(b"CONFIG", b"GET", b"save")
     except StoreError:
         return True  # hosted servers often disable CONFIG
-    return not (isinstance(found, list) and len(found) == 2 and not found[1])
+    # The reply is [name, value]. An empty value turns snapshots off.
+    is_turned_off = isinstance(found, list) and len(found) == 2 and not found[1]
+    return not is_turned_off
 
 
 def _server(info: Mapping[str, str]) -> str:

@@ -4,8 +4,10 @@
 
 -- name: unfinished_counts
 -- The number of unfinished jobs, their earliest due time and the number of overdue scheduled jobs, by queue, task and state.
--- It reads through each state's index, which skips dead rows. After a large backlog, a sequential scan would read the pages of all
--- its jobs until the next vacuum. A scheduled job has no worker, so its index entry suffices.
+-- A running job is stored as a job with a `worker`, and `job_state` reports it as 'running'.
+-- Each state is read through its own index, in that index's order, which skips dead rows. After a large backlog, a sequential
+-- scan would read the pages of all the backlog's jobs until the next vacuum.
+-- A scheduled job never has a worker, so the last part needs only the columns that are in its index.
 -- `'' || state` is the exact condition of the partial index `rota_jobs_scheduled_counts`, and so selects that index.
 select queue, task, {job_state}, count(*), min(due), 0
 from (
@@ -21,9 +23,11 @@ where '' || state = 'scheduled'
 group by queue, task
 
 -- name: permit_holders
--- The running jobs that hold a permit of a partition. `recorded` has the jobs with stored permits. A worker of an earlier
--- release may only count its permits, without naming the jobs. `counted` has each such worker with its tasks under this limit.
--- A job of that worker and such a task is taken to be a holder, unless it has a stored permit for the limit.
+-- Up to `:limit` running jobs that hold a permit of the partition `:key` of the limit `:name`. There are two kinds of holder:
+-- 1. `recorded` has the jobs with a stored permit of the limit, for any key.
+-- 2. Some workers of earlier releases store only the number of their permits, and not the jobs. `counted` has each such worker
+-- with each of its tasks that has the limit. The worker's jobs of those tasks are taken to be holders, unless they are in
+-- `recorded`.
 with recorded as materialized (
     select p.key, permit.job::uuid as id, permit.claim::integer as claim
     from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
@@ -43,8 +47,8 @@ order by 1
 limit :limit
 
 -- name: throughput
--- How many jobs recently finished or were enqueued, by queue, worker and final state. Ids begin with their creation time in
--- milliseconds.
+-- How many jobs finished in the last `span`, by queue, worker and final state. Further rows, with a null worker and state, have
+-- the number of jobs that were enqueued in that time, by queue.
 select queue, worker, state, count(*)
 from rota_history
 where state = any(array['succeeded', 'failed', 'cancelled']) and finished_at > :now - :span
@@ -59,10 +63,12 @@ from (
 group by 1
 
 -- name: begin_recount
--- Allow one recount at a time. It appends the differences of one snapshot, so workers need not wait.
+-- Allow one recount at a time. Workers need not wait for a recount: it compares the finished jobs with their counters in one
+-- snapshot, and appends the differences to the counters.
 select pg_advisory_xact_lock(hashtext('rota recount'), hashtext(:channel))
 
 -- fragment: has_pattern
+-- The operator that matches a text against a regular expression.
 collate "C" ~
 
 -- fragment: has_escape
@@ -71,6 +77,7 @@ collate "C" ~
 (strpos(args, chr(92) || 'u') > 0 or strpos(context, chr(92) || 'u') > 0 or (select getdatabaseencoding() <> 'UTF8'))
 
 -- fragment: scan_summary
+-- The number of scanned jobs, their lowest and highest id, and the comma-separated ids of the jobs that match.
 count(*), min(id::text collate "C"), max(id::text collate "C"), string_agg(id::text, ',') filter (where matches)
 
 -- fragment: owner
@@ -82,7 +89,7 @@ left(substring(context collate "C" from '^.*"rota[.]user":"([^"]*)"'), 200)
 concat_ws(' ', {searched_values})
 
 -- fragment: scan_newest
--- Postgres merges the parts of a union only if each has its own order.
+-- The next jobs of a scan, newest first. Each part repeats the order, because only then does Postgres merge the parts.
 ({older_unfinished} order by id desc limit :limit)
 union all
 ({older_finished} order by id desc limit :limit)
@@ -94,6 +101,7 @@ order by id desc
 limit :limit
 
 -- fragment: scan_oldest
+-- Like `scan_newest`, oldest first.
 ({newer_unfinished} order by id limit :limit)
 union all
 ({newer_finished} order by id limit :limit)
@@ -105,8 +113,9 @@ order by id
 limit :limit
 
 -- fragment: is_owned_match
--- Whether a job is the owner's, and matches the filter. The owner is compared with `>=` and `<`, because with an equality the
--- planner could walk the primary key instead of an owner index.
+-- Whether a job belongs to `:owner`, matches the filter, and has an id below `:before`. The last line means "the same owner and
+-- a lower id". It is written as a range, because with an equality the planner could walk the primary key instead of an owner
+-- index.
 strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
 and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
 

@@ -25,8 +25,9 @@ order by id
 limit :limit
 
 -- name: dump_permits
--- The permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`. Workers' own permit counts are not
--- exported: a transfer orphans their jobs, which ends those permits.
+-- The stored permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`.
+-- The permits that a worker only counts (`rota_tallies`) are not exported. A transfer separates the jobs from their worker,
+-- which ends such permits.
 select permit.job, name, key
 from rota_places
 cross join lateral jsonb_each_text(jobs) as permit (job, claim)
@@ -41,8 +42,9 @@ select (entry ->> 0)::uuid, (entry ->> 1)::integer, (entry ->> 2)::integer, entr
 from jsonb_array_elements(:jobs) as entry
 
 -- name: load_partitions
--- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
--- Each time keeps the later of the two values, and `used` goes with the later start. -1 stands for a missing time.
+-- Merge imported partitions into the stored ones: [name, key, started_at, keep_until, closed_until, used].
+-- Each of the three time columns gets the later of its two values, and `used` comes from the partition with the later start. In
+-- the comparisons, -1 stands for a missing time. Returns how many partitions changed.
 with loaded as (
     insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
     select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
@@ -62,7 +64,7 @@ with loaded as (
 select count(*) from loaded
 
 -- name: recheck_loaded_partitions
--- Mark these partitions, which hold imported jobs, for a recheck: [name, key].
+-- Mark these partitions for a recheck, because imported jobs are held in them: [name, key].
 insert into rota_rooms (name, key, look_at)
 select part ->> 0, part ->> 1, :now from jsonb_array_elements(:partitions) as part order by 1, 2
 on conflict (name, key) do update set look_at = excluded.look_at
@@ -79,5 +81,5 @@ where n.nspname = :schema and p.proname = 'rota_sealed'
 select set_config('rota.lifted', 'on', true)
 
 -- name: lock_jobs
--- Keep the transfer lock from being released or changed until the transaction ends.
+-- Keep the transfer lock from being released or changed until the transaction ends. Both need a conflicting lock on this table.
 lock table rota_jobs in row exclusive mode

@@ -4,8 +4,12 @@
 -- jobs wake only as many workers as they need, and none while all are busy. `:notifies` is the store's option `notify`.
 -- The function `rota_enqueue` has its own copy of these rules.
 --
--- `offset 0` keeps the planner from flattening a subquery into a join. A timekeeper is one of the few idle workers that are
--- woken for a timer, which is the time at which a job is due or expires.
+-- `:channel` is the *shared channel*, which wakes all idle workers. A worker's `wake_channel` wakes only that worker.
+-- A *timer* is the time at which a job is due or expires. A *timekeeper* is one of the few idle workers that are woken for it.
+-- A worker on *standby* claims about a second after a job has woken another worker, which may be dead, frozen or busy.
+-- A notification on a channel's name plus `_standby` puts the workers of that channel on standby.
+--
+-- `offset 0` keeps the planner from flattening a subquery into a join.
 
 -- fragment: is_leased_idle
 -- Whether a worker is idle and has a lease. The condition on the lease lets an index skip the old versions of the worker's row
@@ -23,8 +27,8 @@ asleep and lease_until > (select (date_part('epoch', statement_timestamp()) * 10
 select pg_notify(:channel, '') where {any_idle}
 
 -- fragment: few
--- The number of timekeepers, and of workers on standby for a queue. They are the newest idle workers: after a crash and a
--- restart those are alive, and a stable choice lets one standby claim cover many jobs.
+-- The number of timekeepers, and of workers on standby for a queue. The newest idle workers are chosen, because those are alive
+-- after a crash and a restart. Choosing the same workers each time also lets one delayed claim cover many jobs.
 3
 
 -- fragment: serves_queue
@@ -32,8 +36,9 @@ select pg_notify(:channel, '') where {any_idle}
 coalesce(queues::jsonb ? a.queue, not (excluded::jsonb ? a.queue), true)
 
 -- fragment: one_channel_per_job
--- The channels of one serving worker per due job. They are a slice of `serving` that starts at a random position. The array is
--- doubled so that the slice can wrap around.
+-- This fragment and the next two are parts of `channels_to_wake`, which describes the rows `a` and `w` and their columns.
+-- For each due job, the channel of one worker that serves the queue. The channels are a slice of `serving` that starts at a
+-- random position. The array is doubled so that the slice can wrap around.
 (serving || serving)[floor(chance * servers)::integer + 1 : floor(chance * servers)::integer + least(a.jobs, servers)]
 
 -- fragment: standby_channels
@@ -49,7 +54,11 @@ case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
 -- The channels to notify, as `channel`, for a row `a` with a `queue`, its number of newly due `jobs`, and `timer_in`, the time
 -- until a job is due or expires. Each due job wakes a different worker of its queue, and a few workers go on standby. A timer
 -- wakes the timekeepers, unless their polls will find the timer in time, with one poll to spare for the commit.
--- `w` sums up the idle workers, newest first, since channel names sort by age. Three kinds of worker need care:
+-- The row `w` summarizes the idle workers that have a lease. `idle` is their number, `poll` is their longest poll interval, and
+-- `newest` has their channels. `serving` has the channels of those that serve the queue, `standby` has the matching standby
+-- channels, and `servers` is the length of both arrays. `chance` is a random fraction. All arrays begin with the newest worker,
+-- because a newer worker's channel has a higher name.
+-- Three kinds of worker need care:
 -- 1. A worker without a `poll` is of an older release, or skips tasks. It keeps its own timers. If there is such a worker
 -- (`mixed`), timers go to the shared channel, and all workers go on standby.
 -- 2. A worker with neither a `poll` nor a channel (`unaddressable`) listens only to the shared channel.
@@ -81,7 +90,8 @@ cross join unnest(
 ) as channel
 
 -- fragment: payload
--- The time of the timer in `a`, if that is the only news. A worker that reads its timers by then ignores the notification.
+-- The notification's payload: the time of the timer in `a` if no job is newly due, and otherwise empty. A worker ignores a
+-- notification with a time if it will read its timers by that time anyway.
 coalesce(case when a.jobs = 0 then (:now + a.timer_in)::text end, '')
 
 -- fragment: arrival_columns
@@ -113,8 +123,8 @@ from (
 cross join {channels_to_wake}
 
 -- fragment: keeps_timers
--- Whether the idle worker with this channel is a timekeeper, which it is if only a few idle workers are newer. A busy worker
--- passes no channel, and always keeps its timers.
+-- Whether the idle worker with this channel is a timekeeper: the number of newer idle workers is below `few`. A busy worker
+-- passes no channel. The result is then true, so a busy worker always keeps its timers.
 select count(*) < {few}
 from (
     select 1
@@ -129,7 +139,7 @@ from (
 {wake_idle}
 
 -- name: notify_enqueued
--- The same for the application's enqueues, signals and schedules.
+-- Wake all idle workers, unless the option `notify` is off. This is for the application's enqueues, signals and schedules.
 {wake_idle} and :notifies
 
 -- name: wake_for_requeued

@@ -8,8 +8,9 @@
 ((:entries -> (id::text)) ->> 1)::boolean
 
 -- name: record_starts
--- Record the starts of running jobs, if their claim is current. `entries` has [claim, at most once] by job id. If a job that
--- runs at most once has started before, the earlier start is kept. Returns the claim under which each job started.
+-- Record the starts of running jobs, if their claim is current. `entries` has [claim, at most once] by job id.
+-- If the column `at_most_once` is already true, the job has started before, and that earlier start is kept.
+-- Returns each job's id, its current claim, and the claim under which it started.
 update rota_jobs
 set started = case when at_most_once then started else claim end,
     at_most_once = at_most_once or {start_entry.at_most_once}
@@ -33,9 +34,10 @@ where datname = current_database() and usename = session_user and starts_with(qu
   and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - :timeout::interval
 
 -- name: delete_workers
--- Delete each of these workers that has no jobs left, and return the deleted ids. The permit counts (`rota_tallies`) of all the
--- given workers are deleted. A few jobs may remain, because an open transaction is finishing them. Each such job gets a stored
--- permit (`rota_places`) in every partition in which its worker may have counted it.
+-- Delete each of these workers that has no jobs left, and return the deleted ids. A worker may still have a few jobs, because
+-- an open transaction is finishing them. Such a worker stays.
+-- The permit counts (`rota_tallies`) are deleted for all the given workers, including those that stay. Each remaining job
+-- therefore gets a stored permit (`rota_places`) in every partition in which its worker may have counted it.
 with gone as (
     delete from rota_workers
     where id in :workers and id not in (select worker from rota_jobs where worker in :workers)
@@ -68,7 +70,7 @@ limit :limit
 for update skip locked
 
 -- name: untracked_claims
--- A worker's jobs other than these. No task function is running them, so they are never locked for long.
+-- A worker's jobs that are not in `:ids`. No task function is running the selected jobs, so they are never locked for long.
 select {rescue_columns} from rota_jobs where worker = :worker and not (id in :ids) order by id
 for update
 

@@ -18,7 +18,7 @@ from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.records import canonical_id, compact_id, known
 
 Counters = dict[str, dict[str, int]]
-"""The counters of one job's links, by name and kind."""
+"""The counters of one job's links, by link name and then by counter, such as "last" or "order"; see `Links.counts_key`."""
 ReadLinks = Callable[..., Iterator[Link]]
 """A function like `read_links`."""
 
@@ -45,7 +45,8 @@ def links(
     [counters] = read_counters(client, [job])
     names = counters.keys() if name is None else counters.keys() & {name}
     places = link_places(counters, sorted(names), after)
-    return list(islice(read(client, job, places, min(limit + 1, MAX_PER_SCRIPT)), limit))
+    batch_size = min(limit + 1, MAX_PER_SCRIPT)  # one more than `limit`, because link 0 may be missing
+    return list(islice(read(client, job, places, batch_size), limit))
 
 
 def steps(client: Client, job: str, read: ReadLinks | None = None) -> list[Link]:
@@ -56,7 +57,7 @@ def steps(client: Client, job: str, read: ReadLinks | None = None) -> list[Link]
 
 
 def encode_known(known: Sequence[Link]) -> list[tuple[object, ...]]:
-    """Return [name, n, outcome, SHA-1 of the result] for each link."""
+    """Encode the links that a running job has seen, for `Links.has_all`: [name, n, outcome, SHA-1 of the result] for each."""
     return [
         (link.name, link.n, link.outcome, link.result and sha1(link.result.encode(), usedforsecurity=False).hexdigest())
         for link in known
@@ -75,6 +76,7 @@ def exported_links(client: Client, job: str) -> tuple[Link, ...]:
     [counters] = read_counters(client, [job])
     if any(split_name(name)[1] == POSTED for name in counters):
         # The links that record the ids of messages share one counter, so their names must be read from the hash of links.
+        # Each of those names gets a counter "last" here, so that `link_places` includes its link 1.
         fields = client.send(b"HKEYS", client.key(f"links:{compact_id(job)}"))
         assert isinstance(fields, list)
         names = (field.decode().rpartition("\0")[0] for field in fields)
@@ -85,19 +87,19 @@ def exported_links(client: Client, job: str) -> tuple[Link, ...]:
 
 
 def ticket(client: Client, job: str, sequence: str) -> int | None:
-    """Return an unfinished or halted job's place in its sequence."""
+    """Return the number that orders an unfinished or halted job in its sequence."""
     score = client.send(b"ZSCORE", client.key(f"sequence:{sequence}"), compact_id(job).encode())
     return int(float(score)) if isinstance(score, bytes | float) else None
 
 
 def encode_links(exported: ExportedJob) -> list[tuple[object, ...]]:
-    """Return [name, n, link, uncounted] for each link of an imported job."""
-    ended = {(link.name, link.n) for link in uncounted(exported)}
+    """Return [name, n, stored link, whether the link has yet to be counted] for each link of an imported job."""
+    to_count = {(link.name, link.n) for link in uncounted(exported)}
     encoded: list[tuple[object, ...]] = []
     for link in exported.links:
         parent = link.parent and compact_id(link.parent)
         stored = (parent, link.strict, link.output, link.outcome, link.result, _last_field(link))
-        encoded.append((link.name, link.n, stored, (link.name, link.n) in ended))
+        encoded.append((link.name, link.n, stored, (link.name, link.n) in to_count))
     return encoded
 
 
@@ -128,7 +130,10 @@ def _step_names(counters: Counters) -> list[str]:
 
 
 def link_places(counters: Counters, names: Iterable[str], after: tuple[str, int] | None) -> Iterator[tuple[str, int]]:
-    """Yield the name and number of each link that may exist. Link 0 and deleted stream items can be missing."""
+    """Yield the *place*, which is the name and number, of each link that may exist after the place `after`.
+
+    Not every place has a link: link 0 and deleted stream items can be missing.
+    """
     for name in names:
         start = 0
         if after is not None:
@@ -155,7 +160,7 @@ def _last_field(link: Link) -> str | None:
 
 
 def read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = MAX_PER_SCRIPT) -> Iterator[Link]:
-    """Yield the links with these names and numbers that exist, reading `step` at a time."""
+    """Yield the links with these names and numbers that exist. `step` is the number of places to read per command."""
     key = client.key(f"links:{compact_id(job)}")
     for batch in batched(places, step):
         found = client.send(b"HMGET", key, *(f"{name}\0{n}".encode() for name, n in batch))
@@ -163,8 +168,8 @@ def read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step
         for (name, n), packed in zip(batch, found, strict=True):
             if packed is None:
                 continue
-            parent, strict, output, outcome, result, last = known(msgpack.decode(packed), _Link)
-            reason, arrival = reason_and_arrival(parent, last)
+            parent, strict, output, outcome, result, last_field = known(msgpack.decode(packed), _Link)
+            reason, arrival = reason_and_arrival(parent, last_field)
             if isinstance(result, tuple):  # a shared result, which the link names by its digest
                 digest = result[0]
                 shared = client.send(b"HGET", client.key(f"kept:{parent}"), digest.encode())

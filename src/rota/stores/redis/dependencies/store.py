@@ -31,7 +31,8 @@ class RedisDependencies(RedisFeature):
         found: list[str] = []
         while len(found) < limit:
             last = found[-1] if found else after
-            # A member is a follower's id and a link's field, so a follower can have several. Start after all members of `last`.
+            # A member of the sorted set is a follower's id, of 32 characters, and then a link's field. A follower with several
+            # links to this parent has several members. Start after all members of `last`.
             start = b"-" if last is None else b"(%b\xff" % compact_id(last).encode()  # no link's field has this byte
             members = client.send(b"ZRANGEBYLEX", key, start, b"+", b"LIMIT", b"0", b"%d" % (limit - len(found)))
             assert isinstance(members, list)
@@ -44,7 +45,8 @@ class RedisDependencies(RedisFeature):
         client = self._ready()
         found = {}
         for id, counters in zip(ids, read_counters(client, ids), strict=True):
-            chosen = [counts for each, counts in counters.items() if name in (None, each)]
+            # Without `name`, the links of all names count.
+            chosen = [counts for link_name, counts in counters.items() if name in (None, link_name)]
             total = sum(counts.get("total", 0) for counts in chosen)
             succeeded = sum(counts.get("succeeded", 0) for counts in chosen)
             failed = sum(counts.get("failed", 0) for counts in chosen)
@@ -75,17 +77,20 @@ class RedisDependencies(RedisFeature):
 
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         client = self._ready()
-        # By job, the items of pending work. `count_unsettled.lua` explains their `links` and `since`.
-        work: defaultdict[tuple[str, str, str], list[tuple[int, Micros]]] = defaultdict(list)
+        # The script returns one row for each item of work that `promote` has yet to do on a job, such as counting a link.
+        # `since` is the time from which the item has been pending. `needed` is how many items it takes to queue or cancel the
+        # job: 1 if this item alone is enough, and otherwise the number of links that the job waits for.
+        items_by_job: defaultdict[tuple[str, str, str], list[tuple[int, Micros]]] = defaultdict(list)
         more, offset = True, 0
         while more:
             more, rows = _unsettled(client.run("count_unsettled", offset, MAX_PER_SCRIPT, now=now))
             offset += MAX_PER_SCRIPT
-            for id, queue, task, since, links in rows:
-                work[id, queue, task].append((links, since))
-        groups: defaultdict[tuple[str, str], list[Micros]] = defaultdict(list)
-        for (_, queue, task), items in work.items():
-            links_needed = min(links for links, _ in items)  # the job moves on once this many of its links are settled
-            if len(items) >= links_needed:
-                groups[queue, task].append(max(since for _, since in items))
-        return [Count(queue, task, State.SCHEDULED, len(times), min(times)) for (queue, task), times in groups.items()]
+            for id, queue, task, since, needed in rows:
+                items_by_job[id, queue, task].append((needed, since))
+        # By queue and task, one time for each job that has enough items: the `since` of the job's latest item.
+        ready_since: defaultdict[tuple[str, str], list[Micros]] = defaultdict(list)
+        for (_, queue, task), items in items_by_job.items():
+            fewest_needed = min(needed for needed, _ in items)
+            if len(items) >= fewest_needed:
+                ready_since[queue, task].append(max(since for _, since in items))
+        return [Count(queue, task, State.SCHEDULED, len(times), min(times)) for (queue, task), times in ready_since.items()]

@@ -32,7 +32,7 @@ _URGENT = frozenset(
     {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
     | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE}
 )
-"""The series that are written even at the server's memory limit, by operators' commands, pruning and running jobs."""
+"""The series that are written even at the server's memory limit. Operators' commands, pruning and running jobs write them."""
 
 
 class RedisHistory(RedisFeature):
@@ -44,7 +44,8 @@ class RedisHistory(RedisFeature):
             for member in members:
                 position, _, data = member.partition(":")
                 rows.append(HistoryRow(wanted.series, int(position), data))
-        return server_time if now is None else now, rows
+        read_at = server_time if now is None else now
+        return read_at, rows
 
     def put_history(self, row: HistoryRow) -> int:
         return msgpack.decode(self._ready().run("put_history", _history_rows([row]), row.series in _URGENT), type=int)
@@ -58,6 +59,7 @@ class RedisHistory(RedisFeature):
         return msgpack.decode(reply, type=bool)
 
     def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        """Import history under the transfer lock whose id is `seal`."""
         client = self._ready()
         transfer_lock.check_held(transfer.current_lock(client), seal)
         if not msgpack.decode(client.run("load_history", seal, _history_ranges(delete), _history_rows(put)), type=bool):

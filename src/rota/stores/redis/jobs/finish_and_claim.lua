@@ -2,18 +2,23 @@
 -- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
 -- skip_paused, handover, skip_tasks, offer, plain_only].
 --
--- `succeeded` has the successful attempts whose jobs are kept, as four parallel lists: [ids, claims, tooks, results]. A "took"
--- is the duration of an attempt. Every other completion is in `ends`, as an array of the fields named END_… below. A cooldown
--- is [name, key, duration], and a charge is [name, key, units, span]. Their name and key identify a limit's partition.
+-- `succeeded` has the successful attempts whose jobs stay in the store, as four parallel lists: [ids, claims, tooks, results].
+-- A "took" is the duration of an attempt. Every other completion is in `ends`, as an array of the fields named END_… below.
+-- An entry of `cooldowns` is [name, key, duration], and an entry of a completion's END_CHARGES is [name, key, units, span]. In
+-- both, the name and the key identify a limit's partition.
 -- With `handover`, the script claims only jobs that take over the permits which the completions have freed.
 --
 -- Returns the ids of stale completions, whether the caller must run `promote`, and the claimed jobs. After a handover, the
 -- reply also has the partition of each claimed job.
 --
--- `plain_only` is [names, tasks, by_key]; see `ClaimRequest.plain_only`. With it, the reply has two more values: whether the
+-- With `plain_only`, the script claims only if the claim involves no limits or fairness keys, and otherwise leaves the claim to
+-- `admit`. The value is [names, tasks, by_key]; see `ClaimRequest.plain_only`. The reply then has two more values: whether the
 -- claim needs `admit`, and the time until a partition has capacity.
--- `skip_tasks` lists, by queue, the tasks whose jobs must not be claimed. If the script stops before it has stepped over all
--- such jobs, it returns 0 as the time until capacity, which makes the worker claim again.
+-- Elsewhere in this file, a *plain job* means something else: a job that can be claimed and finished by appending to its packed
+-- form, without decoding it; see PLAIN in `base.lua`.
+--
+-- `skip_tasks`, which the code calls `skip`, lists by queue the tasks whose jobs must not be claimed. If the script stops
+-- before it has stepped over all such jobs, it returns 0 as the time until capacity, which makes the worker claim again.
 --
 -- `offer` is [queues, skip_paused, limited, deliverable] to make an offer (see `make_offer`), true to keep the current offer,
 -- and false to withdraw it.
@@ -36,11 +41,11 @@ elseif offer ~= true then
   make_offer(worker, unpack(offer, 1, 4))
 end
 
--- Split the permits off a running plain job; `base.lua` describes the format. Returns two strings: the packed job up to and
--- including its claim number, and the packed WORKER, CLAIMED and FINISHED that the caller appends to the first string.
--- A job's tail is everything from WORKER on, and its last two bytes are its length. Jobs that were claimed together have the
--- same tail, so each tail is decoded once. `released` has an entry for each tail, with the `permits` to release and the `total`
--- of jobs.
+-- Remove the permits from a plain job that has succeeded, and note them in `released`.
+-- The packed job ends in a *tail*: WORKER, CLAIMED, three nils, PERMITS, and the tail's length, which is in the last two bytes.
+-- Returns the packed job without its tail, and the bytes that replace the tail: WORKER, CLAIMED and FINISHED (`ended_at`).
+-- Jobs that were claimed together have the same tail, so each tail is decoded only once. `released` has an entry for each tail,
+-- with the `permits` to release and the `total` number of jobs that had this tail.
 local function strip_permits(packed, released, ended_at)
   local high, low = packed:byte(-2, -1)
   local tail_length = high * 256 + low
@@ -73,8 +78,10 @@ local function finish_plain()
     for number = first, last do
       local offset = number - first + 1
       local id, claim, result, packed = ids[number], claims[number], results[number], found[offset]
+      -- `head` is the job's packed task and queue. It stays nil unless the job is plain.
       local head, claims_before
       if packed and not job_cache[id] then head, claims_before = plain_header(packed) end
+      -- Appending works if the job is plain, the completion is for its current claim, and the result fits in the job.
       if head and claims_before + 1 == claim and not (result and #result > MAX_INLINE) then
         local ended = ended_at
         -- A job that runs with permits ends with the seven bytes of PERMITS_MARK and two bytes of length.
@@ -113,6 +120,7 @@ if limit == 0 and #ends + #awaited_successes + #cooldowns == 0 and not handover 
 end
 
 -- stage: A job that arrived alone and succeeded needs none of the rest, which takes longer to define than the above to run.
+-- Such a call records only the successes of plain jobs and claims nothing, so it has returned above.
 
 local bytes_left = max_bytes and max_bytes > 0 and max_bytes or math.huge
 caller_promotes = true
@@ -173,8 +181,8 @@ function Ends.finish(id, job, ended)
   end
 end
 
--- Add a charge's units to the units that its partition has used, if the partition is still stored. The partition's field 'keep'
--- is the time until which to keep the record of its last start, and the charge's span extends that time.
+-- Add a charge's units to the units that its partition has used. A partition keeps the record of its last start until the time
+-- in its field 'keep', and the charge's span extends that time. Does nothing if the record is no longer stored.
 function Ends.charge(charge)
   local partition = Partitions.name(charge)
   local used, keep = unpack(call('HMGET', partition_key(partition), 'used', 'keep'))
@@ -203,9 +211,9 @@ function Ends.record_all()
   end
 end
 
--- Claim these jobs in order until `max_bytes` is used up. Returns how many of the ids were handled, which the caller must
--- remove from their waitlists. Only jobs with arguments longer than MAX_INLINE count against `max_bytes`, so plain jobs cost
--- nothing extra.
+-- Claim these jobs in order until `max_bytes` is used up. Returns how many of the ids were handled: their jobs were claimed, or
+-- were missing. The caller must remove those ids from their waitlists.
+-- Only jobs with arguments longer than MAX_INLINE count against `max_bytes`, so plain jobs cost nothing extra.
 local function claim(ids)
   local moved = {} -- the number of claimed plain jobs, by packed task and queue
   local template = claim_template(worker)
@@ -236,12 +244,11 @@ local function claim(ids)
 end
 
 -- Return whether the claim must be left to `admit`: one of these jobs has a limit or was held, or fairness keys take turns in
--- one of their waitlists. `taken` is the second result of `peek_waitlists`. A waitlist's key without the base is its band in
--- `Turns`.
+-- one of their waitlists. `taken` has the number of ids from each waitlist, by the waitlist's key.
 local function any_needs_admit(ids, taken)
   if plain_only[PLAIN_ONLY_BY_KEY] then
     for key in pairs(taken) do
-      local band = key:sub(#base + 2)
+      local band = key:sub(#base + 2) -- `turns.lua` names a waitlist by its key without the base and the colon
       if call('EXISTS', Turns.key(band)) == 1 then return true end
     end
   end
@@ -273,6 +280,7 @@ if #ends > 0 then Ends.record_all() end
 
 -- Start the cooldowns, claim jobs, and end the script.
 local function claim_and_reply()
+  -- The ids of the jobs that are queued now because their parents have succeeded in this script, or false.
   local followers = #succeeded_links > 0 and Settle.count_succeeded_links()
   for _, each in ipairs(cooldowns) do start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
   if handover then
@@ -313,7 +321,7 @@ local function claim_and_reply()
     end
   end
   -- In a reply of six values, the last three are the handover's partitions (none), `needs_admit` and the time until capacity.
-  if skip and Skipping.unfinished then
+  if skip and Skipping.unfinished then -- a time of 0 makes the worker claim again
     return done(array(6) .. pack(stale, has_link_work) .. list(claimed) .. pack({}, false, 0))
   end
   if plain_only then

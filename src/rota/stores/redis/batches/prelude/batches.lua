@@ -5,7 +5,7 @@
 -- The highest `Completion.slack`, in microseconds.
 local LONGEST_SLACK = 500000
 
-local Batches = {waits = {}} -- by context, the waits that were read
+local Batches = {waits = {}} -- `waits` caches the wait that `Batches.wait_of` has parsed from each context
 
 -- Return the key that holds the id of a group's leader, until the leader's call has collected its items.
 function Batches.leader_key(group) return base .. ':batch_leader:' .. group end
@@ -32,10 +32,12 @@ function Batches.wait_of(id, job)
   return Batches.waits[context]
 end
 
--- If `size` new items of a group are waiting, and no item is on its way to collect them, queue the oldest item as the leader.
+-- Queue a group's oldest item as the leader, if `size` items are waiting and the group has no leader yet. Only the items that
+-- have used no attempt count.
 function Batches.start_full(group, size, wait)
   flush()
   local key = items_key(group, 0)
+  -- An item is due `wait` after its own time, so this counts the items whose own time has come.
   if call('ZCOUNT', key, '-inf', now + wait) < size then return end
   local id = call('ZRANGE', key, 0, 0)[1]
   local job = load(id)
@@ -64,7 +66,7 @@ function Batches.note_item(id, job)
   local context = text_of(id, job, CONTEXT) or ''
   local size, wait = context:match('^{"rota%.batch":%["%x+",(%d+),(%d+)')
   grown_groups[job[BATCH]] = size and {tonumber(size), tonumber(wait)}
-  -- `done` calls this function.
+  -- `done` calls `before_done` at the end of the script.
   before_done = function ()
     for group, terms in pairs(grown_groups) do Batches.start_full(group, unpack(terms)) end
   end

@@ -1,4 +1,5 @@
--- Linking a job to its parents and to its sequence. `links.lua` describes links, their counters and their names.
+-- Linking a job to its parents and to its sequence, and updating its links when it is retried. `links.lua` describes links,
+-- their counters and their names, and defines the terms *follower*, *predecessor*, *wait* and *mark*.
 
 local Dependencies = {}
 
@@ -20,6 +21,7 @@ end
 -- Link an unsaved job to a parent. The job waits for the link if the parent is unfinished. The job also waits if the parent has
 -- ended in a way that cancels the job. In that case `promote` later counts the link and cancels the job.
 function Dependencies.link_parent(id, job, name, n, parent, strict, output)
+  -- The three results of `await_parent` become the link's OUTCOME, LINK_RESULT and LINK_REASON.
   local link = {parent, strict, output, Dependencies.await_parent(parent, output)}
   Links.add(id, name, n, link)
   job[LINKED] = true
@@ -79,7 +81,7 @@ local SIGNAL, GATHER, STREAM = '\31signal\0310', '\31gather\0310', '\31stream\03
 function Dependencies.tag_of(field) return Links.name(field):match('\31%l+\0310$') end
 
 -- Delete a job's steps, signals and stream items, and stop waiting for its children. With a set of `names`, delete only the
--- links that have those names. Returns the children that had not finished.
+-- links that have those names. Returns the ids of the children that had not finished.
 -- The last item of a stream stays without its value, so that no item number is used twice.
 function Dependencies.drop_steps(id, job, names)
   local counts, unfinished = Links.counts_key(id), {}
@@ -125,6 +127,7 @@ function Dependencies.delete_named(id, name)
   call('HDEL', Links.counts_key(id), name .. '\0order', name .. '\0last')
 end
 
+-- The suffix of the name of a mark on a signal whose value did not fit its type.
 local REJECTED = '\31rejected\0310'
 
 -- Delete the signals that a job rejected, with their waits and marks.
@@ -140,14 +143,15 @@ end
 
 -- MISSING is the reason of a link whose child is gone. The others are suffixes that turn a name into the name of a mark on it:
 -- - CAUGHT: the task caught the step's error.
--- - RUNS_ONCE: a child of this gather runs at most once.
--- - LEADS_TO_ONCE: a job further below this gather runs at most once.
+-- - RUNS_ONCE: the step is a gather, and one of its children runs at most once.
+-- - LEADS_TO_ONCE: the step is a gather, and a descendant of one of its children runs at most once.
 -- `rota.rules.dependencies` has the same values.
 local MISSING = 'it is no longer stored, so it has to be enqueued again'
 local CAUGHT, RUNS_ONCE = '\31error\0310', '\31once\0310'
 
 local LEADS_TO_ONCE = '\31once\0311'
 
+-- Return whether a job has the mark with this name. A mark is stored as link 0 or as link 1.
 function Dependencies.has_mark(id, name)
   return call('HEXISTS', Links.key(id), Links.field(name, 0)) == 1 or call('HEXISTS', Links.key(id), Links.field(name, 1)) == 1
 end
@@ -163,6 +167,7 @@ function Dependencies.mark_gathers(child)
     for _, member in ipairs(members) do
       local id, field = Links.split_follower(member)
       local name = Links.name(field)
+      -- A link with a name belongs to a gather of the job `id`. That job is the `child` of the next round.
       if name ~= '' and not Links.load(id, Links.field(name .. mark, 1)) then
         Links.add(id, name .. mark, 1, {nil, false, false, 'succeeded'})
         child = id
@@ -176,9 +181,12 @@ end
 -- with a reason but no result is one whose result was dropped.
 function Dependencies.is_repeated(outcome, result, reason) return outcome ~= 'succeeded' or (not result and reason ~= nil) end
 
--- Call this for a retried job's link whose parent is no longer stored. The link gets the parent's last known outcome. There is
--- one exception: if the link leads to a child that the retry would repeat, the link gets the reason MISSING, which makes the
--- job enqueue the child again. The exception does not apply to a gather that has the mark RUNS_ONCE or LEADS_TO_ONCE.
+-- Set the outcome of a retried job's link whose parent is no longer stored. The first case that fits applies:
+-- 1. The link leads to a child that the retry would repeat, and its gather has neither RUNS_ONCE nor LEADS_TO_ONCE. The link is
+--    cancelled with the reason MISSING, which makes the job enqueue the child again.
+-- 2. The parent has a kept outcome. The link gets that outcome.
+-- 3. The link has no outcome yet. It is cancelled with the reason 'deleted'.
+-- Otherwise the link stays as it is.
 function Dependencies.restore_outcome(id, field, link)
   local kept = call('HGET', Links.kept_key(link[PARENT]), 'outcome')
   local outcome, result, reason
@@ -195,8 +203,9 @@ function Dependencies.restore_outcome(id, field, link)
   end
 end
 
--- Delete a retried job's wait and its timeout, unless a signal came or the task caught the timeout's error. `tag` is the suffix
--- of the wait's name. Returns whether the wait was deleted.
+-- Delete a retried job's wait (link 0) and the record of its timeout (link 1), so that the job begins the wait again. The wait
+-- stays if link 1 is a signal that came, or if the task caught the timeout's error. `tag` is the suffix of the wait's name.
+-- Returns whether the wait was deleted.
 function Dependencies.drop_wait(id, name, tag)
   local signal = Links.load(id, Links.field(name, 1))
   if signal and signal[OUTCOME] == 'succeeded' then return false end
@@ -205,8 +214,9 @@ function Dependencies.drop_wait(id, name, tag)
   return true
 end
 
--- Return whether the job `first`, or a job that it waits for directly or indirectly, is behind another job in a sequence. Only
--- then can `first` be waiting for one of its own followers.
+-- Return whether the job `first`, or a job that it waits for directly or indirectly, is behind another job in a sequence.
+-- Callers use this to avoid a deadlock. A retried job joins its sequence at the end, so it can be behind one of its own
+-- followers. If this function returns false, `first` cannot be waiting for any of its followers.
 function Dependencies.is_behind_in_sequence(first)
   local seen, ids = {[first] = true}, {first}
   for _, id in ipairs(ids) do -- the loop appends the parents that it finds
@@ -248,6 +258,7 @@ function Dependencies.reopen_link(id, job, field, link)
   local was_caught = link[OUTCOME] and call('HEXISTS', Links.key(id), Links.field(name .. CAUGHT, 0)) == 1
   if was_caught then return false end
   if not is_child then Dependencies.follow_newest(id, field, link) end
+  -- Whether this retry may retry the child too.
   local repeats = is_child and not Dependencies.has_mark(id, name .. RUNS_ONCE)
   local parent = load(link[PARENT])
   if not parent then
@@ -256,6 +267,7 @@ function Dependencies.reopen_link(id, job, field, link)
     Links.add_work(COUNT, id, field)
     return true
   end
+  -- A halted job has kept its place at the front of its sequence, so an unfinished parent may have joined behind it.
   if Links.is_halted(job) and not is_child and not FINAL[parent[STATE]] and Dependencies.is_behind_in_sequence(link[PARENT]) then
     return false -- the parent may be waiting behind this job, so waiting for it could deadlock
   end
@@ -276,8 +288,9 @@ end
 -- succeeded. The parents may be retried too, so their states are examined later, by `Settle.arm_reopened_links` or `promote`.
 -- Returns whether the job must wait before it runs.
 function Dependencies.link_again(id, job)
-  -- `listens`: the wait of a gather that can end early was deleted. The job must run to begin that wait again, so it does not
-  -- wait for its children now. `has_parents`: the job waits for a parent or predecessor of its own, and not only for children.
+  -- `listens` becomes true if the wait of a gather is deleted. Only a gather that can end early has such a wait. The job must
+  -- run to begin that wait again, so its children alone do not keep it from running.
+  -- `has_parents` becomes true if the job waits for a parent or predecessor of its own. These always keep it from running.
   local listens, has_parents = false, false
   Links.each(id, function (field, link)
     local tag = Dependencies.tag_of(field)
@@ -303,8 +316,8 @@ function Dependencies.link_again(id, job)
   return job[WAITS] ~= nil and (has_parents or not listens)
 end
 
--- Return the set of the link names that a job has not moved past: the name of its last step, and the names of the steps that
--- have unfinished children. For a job without steps, the set has the empty name, which stands for its own parents.
+-- Return the set of the link names whose outcomes a job may still need: the name of its last step, and the names of the steps
+-- that have unfinished children. For a job without steps, the set has the empty name, which stands for its own parents.
 function Dependencies.current_names(id)
   local flat = call('HGETALL', Links.counts_key(id))
   local counts = {}
@@ -341,7 +354,7 @@ function Dependencies.links_to_reopen()
       local link = job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and Links.load(id, field)
       if link and link[OUTCOME] then
         names[id] = names[id] or Dependencies.current_names(id)
-        -- Whether other jobs may be waiting for the follower.
+        -- Whether the follower has a sequence or followers of its own, so that other jobs may be waiting for it.
         local awaited = job[SEQUENCE] or call('EXISTS', Links.followers_key(id)) == 1
         if awaited and behind == nil then behind = Dependencies.is_behind_in_sequence(parent) end
         local needs_parent = was_retried[id] or names[id][Links.name(field)]
@@ -353,7 +366,7 @@ function Dependencies.links_to_reopen()
   return reopened
 end
 
--- Make the followers of `retried_jobs` wait for them again; see `rota.stores.base.extended`.
+-- Make the followers of each job in `retried_jobs` wait for that job again. `rota.stores.base.dependencies` has the rules.
 function Dependencies.reopen_followers()
   for _, each in ipairs(Dependencies.links_to_reopen()) do
     local id, field, link = unpack(each)

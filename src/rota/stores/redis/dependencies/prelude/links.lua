@@ -1,17 +1,23 @@
--- The links of jobs to their parents and steps; see `rota.stores.base.extended`.
+-- The links of jobs to their parents and steps; see `rota.stores.base.dependencies`.
 --
 -- A link belongs to one job, and has a name and a number. The name tells what the link is:
--- - Under the empty name, the links from 1 up lead to the job's parents, and link 0 leads to its predecessor.
+-- - Under the empty name, the links from 1 up lead to the job's parents. Link 0 leads to its *predecessor*, which is the job
+--   before it in its sequence or under its debounce key.
 -- - Under the name of a step, link 0 has the saved value, and the links from 1 up lead to the step's children. The job waits
 --   for a child as for a parent, so the child's id is in the link's PARENT.
 -- - Other names end in a suffix: the byte 31, a tag of `rota.rules.steps.names`, the byte 31 and a number. In a Lua string,
 --   '\0310' is the byte 31 followed by the digit 0. Such links hold waits, signals, messages, stream items and marks.
 --
--- When a parent ends, its outcome is copied to the links that lead to it. Each link is then *counted* in a separate step, which
--- releases or cancels the link's job; see `settle.lua`.
+-- A *wait* records that the job has begun to wait for a signal, or for a gather that can end early. A *mark* records a fact
+-- about a step or a signal, and is named after it. The *followers* of a job are the jobs that have a link to it.
+--
+-- When a parent ends, its outcome is copied to the links that lead to it. Each link is *counted* later, which means that its
+-- job stops waiting for it, and may be released or cancelled; see `settle.lua`. A job's WAITS is the number of links that the
+-- job still waits for. Counting a link has nothing to do with the counters under `Links.counts_key`.
 
 local Links = {}
 
+-- The layout version that a store requires once it has links, shared results, or signals and halting jobs.
 local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION, SIGNALS_VERSION = 3, 4, 5
 
 -- The due time of a job that waits for its parents. It is exact as a Lua number.
@@ -30,8 +36,8 @@ function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(
 -- A link without a parent, such as a step or a signal, is therefore written {nil, false, false, outcome, result}.
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
--- Return when a signal or message arrived, or nil for any other link. The arrival has no field of its own, because release
--- 0.3.0 rejects a longer record. Its digits are stored in LINK_REASON, which a link without a parent does not need.
+-- Return when a signal or message arrived, or nil for any other link. The time is stored as digits in LINK_REASON, which a link
+-- without a parent does not need. It has no field of its own, because release 0.3.0 rejects a link with more than six values.
 function Links.arrival(link)
   if link[PARENT] then return nil end
   return tonumber(link[LINK_REASON]) or nil
@@ -52,16 +58,18 @@ function Links.key(id) return base .. ':links:' .. id end
 -- - `last`: the highest link number. An inbox or stream may also have `first`, the lowest.
 -- - `total`, `succeeded`, `failed`: how many links lead to other jobs, and how many of those jobs succeeded or ended otherwise.
 -- - `size`: the size of an inbox.
--- - `steps` and `arrival`, under the empty name: the highest order so far, and the last arrival of a signal or message.
--- - `count`, under the name POSTED: the number of recorded message ids. These links have no counters of their own, because
---   every read of the steps would have to pass over them.
+-- - `steps`, under the empty name: the highest `order` so far.
+-- - `arrival`, under the empty name: the time at which the last signal or message arrived.
+-- - `count`, under the name POSTED: the number of links that record a message's id. Those links have no counters under their
+--   own names, because every read of the steps would have to pass over such counters.
 function Links.counts_key(id) return base .. ':link_counts:' .. id end
 
 -- The links to a parent, in lexicographic order. Each member is the follower's id and the link's field.
 function Links.followers_key(id) return base .. ':followers:' .. id end
 
--- A hash of what a parent's followers share, which lasts until the last follower is deleted. The field `outcome` is the
--- parent's kept outcome, as [task, state, result, reason]. The other fields are large results by their digests.
+-- A hash of what a parent's followers share. The hash is deleted with the last follower. The field `outcome` is the parent's
+-- *kept outcome*, as [task, state, result, reason]: how the parent had ended when it was last deleted or retried. The other
+-- fields are large results by their digests.
 function Links.kept_key(id) return base .. ':kept:' .. id end
 
 -- The unfinished and halted jobs of a sequence, by their place in it.
@@ -98,7 +106,7 @@ function Links.name(field) return field:sub(1, field:find('\0', 1, true) - 1) en
 -- Return the follower's id and the link's field from a member of a parent's followers.
 function Links.split_follower(member) return member:sub(1, 32), member:sub(33) end
 
--- The field of the link to a job's predecessor, in its sequence or under its debounce key: link 0 of the empty name.
+-- The field of the link to a job's predecessor: link 0 of the empty name.
 local PREDECESSOR_FIELD = '\0000' -- NUL and the digit 0
 
 -- Make an unsaved job wait for one link more.
@@ -117,8 +125,8 @@ end
 
 function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
 
--- Return whether a job has each of the `known` links, given as [name, n, outcome, digest of the result]. Without a digest, any
--- result will do.
+-- Return whether a job has each of the `known` links, given as [name, n, outcome, digest of the result]. For an entry without a
+-- digest, the result is not compared.
 function Links.has_all(id, job, known)
   for _, each in ipairs(known) do
     local name, n, outcome, digest = unpack(each, 1, 4)
@@ -143,7 +151,7 @@ function Links.has_steps(id)
   return false
 end
 
--- Return one of a job's text fields, wherever it is stored.
+-- Return one of a job's text fields. The value `true` in the job means that the text is stored out of line.
 local function text_of(id, job, field)
   if job[field] ~= true then return job[field] end
   return call('HGET', texts_key(id), field) or nil
@@ -166,7 +174,7 @@ end
 local MAX_SUCCEEDED_LINKS = 100
 
 -- Each link normally stores a copy of its parent's result. If all copies together would take more than this many bytes, the
--- result is *shared*: it is stored once, and the links refer to it. Two copies are always allowed.
+-- result is *shared*: it is stored once, and the links refer to it. With one or two links, a result of any size is copied.
 local MAX_COPIED = 262144
 
 -- By parent, the last `result` that this script has shared, and the `reference` that links store for it.
@@ -188,6 +196,7 @@ end
 -- Whether the jobs of this script may have followers (nil if unread). They have none if the store has never had links.
 local may_be_followed
 
+-- The most links to a job that `Links.has_followers` reads. A job's *successor* is a job whose predecessor it is.
 local MAX_SUCCESSORS = 10
 
 -- Return whether a job has followers besides its successors in a sequence. Only MAX_SUCCESSORS links are read. A job that has
@@ -217,6 +226,7 @@ function Links.unfollow(parent, id, field)
   shared_results[parent] = nil
 end
 
+-- Add `by` to the counter `succeeded` or `failed` of a link's name, according to `outcome`.
 function Links.count_outcome(id, field, outcome, by)
   if not outcome then return end
   local counter = outcome == 'succeeded' and '\0succeeded' or '\0failed'
@@ -257,7 +267,8 @@ function Links.add(id, name, n, link)
     call('HINCRBY', counts, name .. '\0total', 1)
     Links.count_outcome(id, field, link[OUTCOME], 1)
   elseif n == 0 then -- a step
-    -- The order must exceed that of every earlier step. Deleted links lower the hash's length, so `steps` is needed too.
+    -- The order must exceed that of every earlier step. The number of the job's links does so unless links have been deleted.
+    -- The counter `steps`, which is the highest order so far, covers that case.
     local order = math.max(call('HLEN', Links.key(id)), (tonumber(call('HGET', counts, '\0steps')) or 0) + 1)
     call('HSET', counts, name .. '\0order', order, '\0steps', order)
   elseif name:sub(-#INBOX) == INBOX then
@@ -282,7 +293,7 @@ function Links.set_parent(id, field, link, parent)
   call('ZADD', Links.followers_key(parent), 0, id .. field)
 end
 
--- Make a link that is not counted yet wait for another parent.
+-- Replace the parent of a link that is not counted yet, and make the link wait for the new parent.
 function Links.redirect(id, field, link, parent)
   Links.set_parent(id, field, link, parent)
   call('HSET', AWAITED, parent, 1)
@@ -315,8 +326,8 @@ local succeeded_links = {}
 -- Wake the processes that wait for a job or read its streams. They poll if the user may not publish.
 function Links.publish(id) redis.pcall(PUBLISH, WAKEUP_CHANNEL .. ':job:' .. id, '') end
 
--- Copy a parent's outcome to the links that wait for it. A `result` or `reason` of `true` means that the text is stored out of
--- line.
+-- Copy a parent's outcome to the links that wait for it, and add the work of counting those links. Does nothing unless the
+-- parent is in AWAITED. A `result` or `reason` of `true` means that the text is stored out of line.
 function Links.end_all(parent, outcome, result, reason)
   if not Links.is_anything_awaited() or call('HDEL', AWAITED, parent) == 0 then return end
   Links.publish(parent)

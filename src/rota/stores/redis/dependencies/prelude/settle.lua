@@ -1,7 +1,9 @@
 -- Counting the links whose parents have ended. To *count* a link is to apply its outcome to the link's job, which may release
 -- or cancel the job. To *arm* a link is to make it wait for its parent, or to copy the outcome if the parent has ended.
+-- To *settle* is to do the pending work in LINK_WORK, such as counting and arming. A job *listens* if a signal or a child can
+-- end its wait early.
 
-local SETTLE_BATCH = 1000 -- links that an operator's change settles itself; `promote` settles the rest
+local SETTLE_BATCH = 1000 -- the most links that the script for an operator's change settles; `promote` settles the rest
 
 local Settle = {}
 
@@ -36,9 +38,10 @@ function Settle.ends_gather(id, field)
   return (total or 0) - (succeeded or 0) - (failed or 0) <= 0
 end
 
--- Count one link of a job. The job is released if it was `waiting` for its links and this link was the last. A job that listens
--- is woken by its last link, by the last link of a gather, or by a link whose parent has `failed`. Returns whether the job was
--- queued.
+-- Count one link of a job, and return whether the job was queued. `waiting` is whether the job was waiting for its links, and
+-- `failed` is whether this link's parent did not succeed.
+-- A waiting job is released by its last link. A job that listens or is running is woken by its last link, by the last link of a
+-- gather, or by a link whose parent did not succeed.
 function Settle.count_down(id, field, job, waiting, failed)
   Links.remove_wait(job)
   local released = waiting and not job[WAITS]
@@ -67,7 +70,7 @@ function Settle.count_succeeded_links()
     local id, field = each[1], each[2]
     local job = load(id)
     call('ZREM', LINK_WORK, COUNT .. id .. field)
-    local notified = should_notify
+    local notified = should_notify -- whether a notification was requested before this link
     if job and not FINAL[job[STATE]] and Settle.count_down(id, field, job, Links.is_waiting(job)) then
       queued[#queued + 1] = id
       should_notify = notified -- take back the notification that queueing the job has requested
@@ -106,7 +109,7 @@ function Settle.count_link(id, field)
 end
 
 -- Make a link wait for its parent or, if the parent has ended, copy the outcome and leave the link to be counted. With `retry`,
--- a parent that left no result is retried first. Returns whether that retry queued the parent.
+-- a parent that did not succeed, or whose result was dropped, is retried first. Returns whether that retry queued the parent.
 function Settle.arm_link(id, field, retry)
   local link = Links.load(id, field)
   if not link or link[OUTCOME] then return false end
@@ -123,7 +126,8 @@ function Settle.arm_link(id, field, retry)
 end
 
 -- Complete this script's retries: retry up to `limit` children, and then arm the links to parents. This cannot be left to
--- `promote`. Before `promote` runs, a parent could end without a trace, or be retried and join a sequence behind its follower.
+-- `promote`, for two reasons. Before `promote` runs, a parent could end and be deleted without its outcome reaching the link.
+-- A parent could also be retried and join a sequence behind its follower.
 function Settle.arm_reopened_links(limit)
   local function arm(kind, id, field)
     call('ZREM', LINK_WORK, kind .. id .. field)
@@ -171,7 +175,7 @@ function Settle.run(limit)
     for _, member in ipairs(members) do
       -- A member is a letter, an id of 32 characters and the rest; see LINK_WORK.
       local kind, id, rest = member:sub(1, 1), member:sub(2, 33), member:sub(34)
-      local started
+      local started -- whether this item queued a job
       if kind == COUNT then
         started = Settle.count_link(id, rest)
       elseif kind == ABANDON then
