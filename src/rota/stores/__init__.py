@@ -12,7 +12,7 @@ from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 from rota.stores.base import Limits, Store, WorkerChannel
 from rota.stores.shared.url import normalize_url, scheme_of, split_sqlite_options
 
-Line = WorkerChannel
+Line = WorkerChannel  # an old name
 
 __all__ = ["Limits", "Line", "Store", "WorkerChannel", "as_it_is", "open_store", "try_to_open"]
 
@@ -79,7 +79,7 @@ def open_store(url: str, **options: object) -> Store:
             error.args = tuple(str(part).replace(repr(url), repr(shown)) for part in error.args)
         raise
     except TypeError as error:
-        # A third-party store may have an option of the same name as Celery's.
+        # Only a built-in store gets the hint about Celery's options. A third-party store may have an option of the same name.
         hint = celery_hint("app", options) if scheme in _BUILT_IN else ""
         if scheme in ("sqlite", "memory") and "timeout" in options:
             hint = hint or TIMEOUT_ADVICE

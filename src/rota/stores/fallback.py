@@ -209,7 +209,7 @@ class _Replacements:
 
         A store without `finish_after` cannot have joined a caller's transaction.
         """
-        return Settled(frozenset(), self._store.finish(worker, ends, None, now).counted, frozenset())
+        return Settled(done=frozenset(), counted=self._store.finish(worker, ends, None, now).counted, open=frozenset())
 
     def append_step(
         self,
@@ -273,6 +273,7 @@ class _Replacements:
         if not retrying:
             return [job for rows in pages for job in self._failed(rows)]
         jobs = [job for rows in pages for job in self._retrying(rows)]
+        # If a page is full, its task may have more waiting jobs, which were not examined.
         return Partial(jobs) if any(len(rows) == each for rows in pages) else jobs
 
     def blocking_halted(self, limit: int) -> list[str]:
@@ -305,7 +306,7 @@ class _Replacements:
         return jobs
 
     def due_schedules(self, limit: int, skip: int = 0, now: Micros | None = None) -> DueSchedules:
-        return DueSchedules(now or 0, [], None)
+        return DueSchedules(now=now or 0, due=[], next_at=None)
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         """Change only a declared schedule, which is enough to pause and resume it. Tries again after a concurrent change."""
@@ -333,4 +334,5 @@ class _Replacements:
         return attempts[-limit:], max(0, len(attempts) - limit)
 
     def followed(self, ids: Sequence[str]) -> list[str]:
+        """Return all the ids. The result may include jobs that have no followers."""
         return list(ids)

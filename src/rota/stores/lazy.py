@@ -67,6 +67,7 @@ class LazyStore:
         return self._open(eagerly=True)
 
     def _open(self, *, eagerly: bool) -> Store:
+        """Create and open the store once. Unless `eagerly`, a store that opens itself on first use is left to do so."""
         if self._store is None:
             with self._attempts.attempt():
                 if self._store is None:
@@ -148,6 +149,7 @@ class LazyStore:
         self.url, self._options = url, options
 
     def _reset_lock(self) -> None:
+        # These are one lock. `_attempts` holds it to open the store, and shares an outage's error with the waiting threads.
         self._attempts = OpeningLock()
         self._opening = self._attempts.lock
 

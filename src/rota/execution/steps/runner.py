@@ -3,6 +3,15 @@
 A "run" is one execution of the task function. A "wait" is a sleep, a gather, or a wait for a signal or message. A "branch" is
 an asyncio task or a thread of the job. The journal holds what the job has saved. Concurrent calls return one at a time, each in
 its "turn", so that a replay can repeat their order.
+
+More terms:
+
+- A "stored name" is the key of a journal entry: a step's name, with a tag if the entry is not a plain value.
+- The "read set" has the stored data that the run depends on, which a failover of the store may lose.
+- A "block" is an `app.together()` block or a transaction that the task has opened around a step. A step in a block is
+  "postponed": it is saved only together with the block.
+- A "parked" wait blocks its own branch, while the job's other branches go on.
+- Concurrent waits "race". The wait that was over first wins, and returns first.
 """
 
 from __future__ import annotations
@@ -147,8 +156,9 @@ class Steps:
     ) -> Any:
         codec = result_codec(self._run, name, function)
         scope = self._run.client.step_scope(connection, is_async=True)
-        # Without options there is no timeout, so the kind of function does not matter.
-        is_async = options is None or inspect.iscoroutinefunction(function)
+        # `atimed` applies the step's timeout to awaited code. A sync function needs `timed` too. A step without options has no
+        # timeout of its own, so its function need not be inspected.
+        skips_sync_timeout = options is None or inspect.iscoroutinefunction(function)
         with self._using(name, blocking=False) as call, self._cancellable(call):
             inputs = StepInputs(function, args, kwargs)
             call.arguments = inputs.arguments
@@ -164,7 +174,7 @@ class Steps:
                             with self._replay.running(call), scope.watching():
                                 async with transaction.scope:
                                     async with attempts.atimed():
-                                        with nullcontext() if is_async else attempts.timed():
+                                        with nullcontext() if skips_sync_timeout else attempts.timed():
                                             value = function(*args, **kwargs)
                                         if inspect.isawaitable(value):
                                             value = await value
@@ -184,16 +194,16 @@ class Steps:
                 raise
 
     def sleep(self, name: str, until: Duration | datetime, suspend: bool) -> None:
-        run_to_end(self._wait(name, name, partial(self._waits.sleep, until=until), suspend, blocking=True))
+        run_to_end(self._wait(name, stored=name, look=partial(self._waits.sleep, until=until), suspend=suspend, blocking=True))
 
     async def asleep(self, name: str, until: Duration | datetime, suspend: bool) -> None:
-        await self._wait(name, name, partial(self._waits.sleep, until=until), suspend)
+        await self._wait(name, stored=name, look=partial(self._waits.sleep, until=until), suspend=suspend)
 
     def gather(
         self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
     ) -> list[Any]:
         look = partial(self._gathers.gather, gather=Gather(task, calls, timeout, fail_fast))
-        return run_to_end(self._wait(name, name, look, suspend, blocking=True))
+        return run_to_end(self._wait(name, stored=name, look=look, suspend=suspend, blocking=True))
 
     async def agather(
         self, name: str, task: object, calls: Iterable[Sequence[Any]], timeout: Timeout, fail_fast: bool, suspend: bool
@@ -205,13 +215,13 @@ class Steps:
             with caller():
                 return self._gathers.gather(call, gather)
 
-        return await self._wait(name, name, look, suspend, runs_task_code=True)
+        return await self._wait(name, stored=name, look=look, suspend=suspend, runs_task_code=True)
 
     def receive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
-        return run_to_end(self._receive(name, None, kind, timeout, suspend, blocking=True))
+        return run_to_end(self._receive(name, message=None, kind=kind, timeout=timeout, suspend=suspend, blocking=True))
 
     async def areceive(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
-        return await self._receive(name, None, kind, timeout, suspend, blocking=False)
+        return await self._receive(name, message=None, kind=kind, timeout=timeout, suspend=suspend, blocking=False)
 
     def receive_next(self, name: str, kind: object, timeout: Timeout, suspend: bool) -> Any:
         return run_to_end(self._receive_next(name, kind, timeout, suspend, blocking=True))
@@ -263,15 +273,16 @@ class Steps:
     async def _receive(
         self, name: str, message: str | None, kind: object, timeout: Timeout, suspend: bool, *, blocking: bool
     ) -> Any:
+        """Wait in the step `name` for the signal of that name or, if `message` is given, for the next message so named."""
         look = partial(self._waits.receive, kind=kind, timeout=timeout, message=message)
-        # `first` is the step that gets the value if the job continues as new before this wait has returned.
-        first = name if message is None else message_step(message, 1)
+        # If the job continues as new before this wait has returned, this step of the continued job gets the value.
+        inheriting_step = name if message is None else message_step(message, 1)
         if self.rehearsal is not None:
             self.rehearsal.note_type(name, message, kind)
         while True:
             tries = self.errors.tries[check_name("step", name)]
             # An inherited timeout belongs to a cancelled call, so wait again. Any other outcome leaves the loop.
-            with suppress(InheritedTimeout), self._continuations.receiving(name, tries, first):
+            with suppress(InheritedTimeout), self._continuations.receiving(name, tries, inheriting_step):
                 return await self._wait(name, wait_name(name, tries), look, suspend, blocking=blocking)
 
     def continue_as_new(self, args: tuple[Any, ...], kwargs: dict[str, Any]) -> NoReturn:
@@ -299,6 +310,10 @@ class Steps:
         self.emit(name, value)
 
     def after(self, step: str | None) -> Iterator[Parent]:
+        """Iterate over the job's parents or, if `step` names a gather, over the jobs of that gather.
+
+        If the gather has raised an error, its jobs appear as they were at that time, so that every replay reads the same.
+        """
         name = AFTER if step is None else check_name("step", step)
         store, error = self._run.reader(), self.errors.latest.get(name)
 
@@ -323,7 +338,10 @@ class Steps:
         return self._branches.last_halt()
 
     def fail(self, error: Exception) -> None:
-        """End the run with an error that was raised after the task function, even if the job was about to be suspended."""
+        """If the job is about to be suspended, end the run with this error instead. Otherwise do nothing.
+
+        `error` was raised after the task function had ended, by a resource or context that failed to close.
+        """
         if self._run.suspension is not None:
             with suppress(Halt):
                 self._run.fail(error)
@@ -360,6 +378,7 @@ class Steps:
             self._journal.load()
         run_to_end(self._check_leftovers(call))
         run_to_end(self._check_return(call))
+        # The transaction checks only `_known`, which lacks the steps that were written in the task's earlier transactions.
         if self._run.read_set.has_joined:
             self._run.check_read_set()
 
@@ -406,7 +425,9 @@ class Steps:
         if run.read_set and not (run.attempt.finishing or run.attempt.interrupted or run.stopped):
             if blocking or error is None:
                 await run.io(call, self._check_end)
-            else:  # awaiting the check would let the task's other coroutines go on after its error
+            else:
+                # Awaiting the check would let the task's other coroutines go on after the task's error. The check is left to
+                # the worker, which makes it only if it has had a store error since the attempt began.
                 run.attempt.build_on(run.read_set.links(), in_doubt=False)
         return self._continuations.prepare(stream_numbers, stream_mark)
 
@@ -434,7 +455,10 @@ class Steps:
         return None if (call := running_step.get()) is None else call.attempt
 
     def close(self) -> None:
-        """Count the steps that the task's transactions committed, and free the task's variables."""
+        """Free the task's variables, and look for steps that the task's transactions have committed.
+
+        Such a step can reset the job's count of attempts. There is nothing to reset in the job's first attempt.
+        """
         self.errors.close()
         self._run.codecs.clear()
         if self._run.attempt.job.attempt > 1:
@@ -481,8 +505,9 @@ class Steps:
     async def _arrive(self, call: Call, stored: Callable[[], str | None], *, locked: bool = False) -> StoredError | None:
         """Save the errors that the task has caught, find the call's position, and return its saved error.
 
-        `stored` returns the stored name of the call's value or wait, if that is saved. `locked` means that the task's
-        transaction keeps the store's own connection from writing. The caught errors are then saved with the next step.
+        `stored` returns the stored name of the call's value or wait, if that is saved. It is a function because the journal
+        may not be loaded yet. `locked` means that the task's transaction keeps the store's own connection from writing. The
+        caught errors are then saved with the next step.
         """
         run, journal = self._run, self._journal
         await self._branches.admit(call)
@@ -492,8 +517,8 @@ class Steps:
                 await run.io(call, journal.load)
             finally:
                 self._replay.loading.remove(call)
-        # The task's transaction may have committed its postponed steps by now. A call that repeats such a step must know that.
-        # After the job's first attempt, a committed step also resets the count of attempts.
+        # The task's transaction may have committed its postponed steps by now. That matters in two cases: this call repeats
+        # such a step, or this is not the job's first attempt, so that a committed step can reset the count of attempts.
         if journal.postponed and not locked and (call.step in journal.postponed or run.attempt.job.attempt > 1):
             with suspended_if_unavailable():
                 await run.io(call, journal.find_committed)
@@ -518,6 +543,7 @@ class Steps:
         error = await self._arrive(call, lambda: self._name_of_saved_value(call.step), locked=locked)
         if error is not None and error.error.cancelled:
             self._arguments.check(call, error)
+            # This returns only if the task does not cancel the step again. The cancellation then counts as a saved error.
             await self._await_cancellation(call, error.error.seconds)
         if (saved := error or self._journal.value(call.step)) is not None:
             if error is None and call.step in self._journal.postponed:
@@ -547,7 +573,7 @@ class Steps:
             self._replay_if_asked()
         if self._journal.has_warning and not locked:
             await self._run.io(call, self._journal.flush)
-        self._check_may_begin(call)
+        self._check_may_begin(call)  # again, because the run may have ended meanwhile
         if call.blocking:
             scope.check()
         else:
@@ -611,7 +637,8 @@ class Steps:
     async def _await_cancellation(self, call: Call, seconds: float = 0.0) -> None:
         """Replay a call that the task cancelled in an earlier run, by waiting until the task cancels it again.
 
-        Returns if no cancellation comes in time. `seconds` is added to `Replay.timeout`.
+        Returns if no cancellation comes within `Replay.timeout` plus `seconds`. `seconds` is how long the earlier run had been
+        using steps when the task cancelled the call.
         """
         left = self._replay.timeout + seconds
         since = monotonic()
@@ -657,7 +684,7 @@ class Steps:
         blocking: bool = False,
         runs_task_code: bool = False,
     ) -> T:
-        """Return the outcome of a sleep, gather or signal, or suspend the job.
+        """Return the outcome of a wait, or suspend the job.
 
         `stored` is the stored name of the journal entry that begins the wait. `look` polls the wait once. With
         `runs_task_code`, each poll runs in a new thread.
@@ -674,19 +701,21 @@ class Steps:
             in_other_asyncio_task = not (blocking or call.in_thread or call.flow is run.attempt.thread_or_task)
             may_race = is_for_signal and in_other_asyncio_task
             # A wait in a race stays cancellable, because the task may cancel the loser and receive its signal later.
-            saved_turn = replay.turn if may_race else self._saved_turn
+            wait_for_turn = replay.turn if may_race else self._saved_turn
             error = await self._arrive(call, lambda: stored if stored in self._journal.saved else None)
+            # `call.event` is set here if an earlier run has saved the turn in which this wait ended.
             if call.event is not None and replay.is_superseded(call):  # the saved outcome belongs to a later call
                 await self._await_cancellation(call)
+            # A wait in a race may store its outcome only once it has won, unless it has a saved turn.
             call.may_settle = not may_race or call.event is not None
             if error is not None:
-                await saved_turn(call)
+                await wait_for_turn(call)
                 self._raise_again(call, error)
             if stored not in self._journal.saved:
                 await self._begin_new_wait(call)
-            in_thread = in_new_thread if runs_task_code else partial(run.io, call)
+            run_poll = in_new_thread if runs_task_code else partial(run.io, call)
             try:
-                value = await self._look(call, stored, lambda: in_thread(lambda: look(call)))
+                value = await self._look(call, stored, lambda: run_poll(lambda: look(call)))
             except (GatherFailed, SignalTimeout) as failure:
                 if call.event is None:
                     await self._branches.win(call)
@@ -695,9 +724,10 @@ class Steps:
                 await replay.turn(call)
                 raise
             # An outcome from an earlier run waits for its saved turn. A new outcome among concurrent steps gets the next turn,
-            # which is saved before the task sees the outcome.
+            # which is saved before the task sees the outcome. `is_placed` means that the call got its turn in this run. An
+            # `unordered` wait was saved before any steps ran concurrently, and gets a turn only if it may race.
             if call.event is not None and not call.is_placed:
-                await saved_turn(call)
+                await wait_for_turn(call)
             elif replay.is_concurrent and (may_race or stored not in self._journal.replay_state.unordered):
                 if not call.is_placed:
                     await self._branches.win(call)
@@ -751,7 +781,10 @@ class Steps:
             self._replay.look(call)
 
     def _may_park(self, call: Call) -> bool:
-        """Return whether a wait may be parked. On a blocked event loop or in a transaction, it would stall other branches."""
+        """Return whether a wait may be parked.
+
+        A parked wait would stall the other branches if it blocked the event loop, or kept a block or transaction open.
+        """
         if call.blocking and running_loop() is not None:
             return False
         return not self._run.client.step_scope(None, is_async=not call.blocking).in_block
@@ -762,7 +795,7 @@ class Steps:
 
     @contextmanager
     def _reserving(self, name: str, *, blocking: bool, waits: bool) -> Iterator[Call]:
-        """Reserve a step's name for this run, and remember a suspension. If the block raises, the step may be tried again."""
+        """Reserve a step's name for this run, and remember a suspension. If the call raises, the step may be tried again."""
         run = self._run
         call = Call(check_name("step", name), running_step.get(), blocking, waits)
         if call.outer is not None and call.outer.has_attempts:
@@ -783,7 +816,7 @@ class Steps:
             self._has_waited |= waits
         cancelled = False
         try:
-            # A branch that the task has left behind makes this call after the task has ended.
+            # Warn if the task has already ended, which means that this call comes from a branch that the task has left behind.
             if self._has_returned or (run.attempt.ended is not None and not run.has_ended and not run.attempt.interrupted):
                 warn_of_open_steps(self._journal, [call])
             yield call
@@ -841,9 +874,10 @@ class Steps:
         except BaseException as error:
             if is_cancellation(error) and call.has_arrived and (not attempt.interrupted or attempt.stops_for_good):
                 self._free_replayed_names()
-                if (stored := self.errors.stored(call)) is not None:
-                    self.errors.replayed(call, error, stored)
+                if (saved_error := self.errors.stored(call)) is not None:
+                    self.errors.replayed(call, error, saved_error)
                 else:
+                    # If the call has the turn of its try's end, the cancellation takes that turn. A value's turn is given up.
                     if call.event != call.ended:
                         self._replay.leave(call)
                     self.errors.raised(call, error, FailedTry(CANCELLED, "", cancelled=not attempt.interrupted))
@@ -869,14 +903,17 @@ class Steps:
             self._run.check_not_stopped()
 
     def _replay_if_asked(self) -> None:
-        """Under `replay_after_each_step`, end the run if it has saved a new step and no other is running."""
+        """Under `replay_after_each_step`, end the run if it has saved a new step and no step's function is running."""
         if self._replays_always and self._journal.has_progressed and not self._replay.is_running and self.halt is None:
             self._journal.flush()
             raise Suspend(0, "is replayed after a step")
 
 
 def _with_outcomes(error: FailedTry, call: Call) -> FailedTry:
-    """Add how the unsuccessful jobs of a gather had ended. They may yet succeed, by finishing late or in a manual retry."""
+    """Return a gather's error, with the present outcomes of the gather's unsuccessful jobs added.
+
+    Those jobs may yet succeed, by finishing late or in a manual retry. A replay must still see the outcomes that this run saw.
+    """
     outcomes = {
         link.n: (link.outcome or State.CANCELLED, link.reason if link.outcome else _ENDED_EARLY) for link in call.unsuccessful
     }

@@ -67,16 +67,18 @@ class Streams:
     def continuation(self) -> tuple[tuple[tuple[str, int], ...], str | None]:
         """Return the values for `Continuation.streams` and `Continuation.mark`. It blocks.
 
-        `streams` has each stream's last item number at the previous continuation. `mark` has the present position. Readers may
-        lag, so items are deleted one continuation later.
+        `streams` has, for each stream, the item number up to which the store drops the items. That is where the stream stood at
+        the previous continuation. The newer items stay until the next continuation, because readers may lag.
+
+        `mark` is the present `_Position` as JSON, which the store keeps for the next continuation.
         """
         self.flush()
         with suspended_if_unavailable():
             if not (last := self._run.signal_store().last_items(self._run.job.id)):
                 return (), None
-            earlier = self._continued_at()
-        mark = _Position(_total(last), {link.name: link.n for link in last})
-        return tuple(earlier.numbers.items()), msgspec.json.encode(mark).decode()
+            previous = self._continued_at()
+        present = _Position(_total(last), {link.name: link.n for link in last})
+        return tuple(previous.numbers.items()), msgspec.json.encode(present).decode()
 
     def _continued_at(self) -> _Position:
         mark = read_signal(self._run.signal_store(), self._run.job.id, stored_name("", CONTINUED))
@@ -105,14 +107,15 @@ class Streams:
         return [] if self._writer is None else self._writer.unwritten()
 
     def flush(self) -> None:
-        """Write the emitted items, or end the run."""
+        """Write the emitted items, retrying after store errors. End the run if the items cannot be written."""
         if self._writer is not None:
             self._run.persist(self._writer.flush)
 
     async def flush_if_shielded(self, *, blocking: bool) -> None:
         """Write the buffered items now if a shielded transaction is open.
 
-        If the transaction wrote the items, it would conflict with the writer's thread, which writes the same items.
+        A transaction normally writes the buffered items itself. A shielded transaction (see `rota.execution.conflicts`) must
+        not, because it would conflict with the writer's thread, which writes the same items.
         """
         if self.unwritten() and self._run.attempt.shield.holders:
             await call_blocking(self.flush, in_place=blocking)
@@ -124,7 +127,9 @@ class Streams:
                 with suppress(Halt):
                     if not self._run.attempt.finishing:
                         self.flush()
-                with suppress(StoreError):  # the task's transaction may have rolled back
+                # If the attempt is `finishing`, the task's transaction has written the items, but may have rolled back. So
+                # write any buffered items in that case too, without retries.
+                with suppress(StoreError):
                     self._writer.flush()
             finally:
                 self._writer.close()
@@ -149,6 +154,7 @@ class StreamWriter:
         """Whether the store has refused a write: the job is no longer this attempt's, or earlier writes are lost."""
 
     def add(self, name: str, text: str, step: str | None, call: int) -> None:
+        """Buffer an item. `call` is how often the run has called the function of `step`, or 0 outside steps."""
         value, stream = text.encode(), stored_name(name, STREAM)
         with self._changed:
             total = self._total + len(value) + len(name) + len(step or "") + _ITEM_SIZE
@@ -209,4 +215,5 @@ class StreamWriter:
 
 def _total(last: Sequence[Link]) -> int:
     """Return the size of all the items that a job has emitted, given the last of each stream."""
+    # An item's `total` is a running sum over all the job's streams, so the newest item has the largest.
     return max((decode_item(link.result).total for link in last if link.result is not None), default=0)

@@ -20,7 +20,7 @@ from rota.tasks.resources.work import Work
 log = logging.getLogger("rota")
 
 _REFUSED_COMMITS = ("23", "40")
-"""The classes of SQLSTATE for a deferred constraint and for a conflict with another transaction."""
+"""The classes of SQLSTATE that prove a rollback: a violated deferred constraint, and a conflict with another transaction."""
 
 
 class StepTransaction:
@@ -35,12 +35,22 @@ class StepTransaction:
         self._call = call
         self._in_block = in_block
         self._known: list[Link] = []
+        """The read set from before the transaction began. The transaction checks that the store still has these links."""
+        # `_is_written` means that the queries that save the step have begun. The transaction may still roll back.
         self._is_written = self._is_on_sqlite = False
         self.step: NewStep | None = None
         """The step, once its function has returned with the transaction open."""
         self.is_saved = False
+        """Whether `is_stored` has found the step committed in the store."""
         self.guard = ConflictGuard(run.attempt.shield, run.attempt.earlier_conflicts)
-        work = Work(run.attempt, guess_for, self._before_transaction, run.fail, run.attempt.forbids_commit, guard=self.guard)
+        work = Work(
+            run.attempt,
+            guess=guess_for,
+            before_transaction=self._before_transaction,
+            fail=run.fail,
+            veto=run.attempt.forbids_commit,
+            guard=self.guard,
+        )
         self.scope = ResourceScope(work, blocking=call.blocking, outer=run.innermost_scope())
 
     def commit_with(self, step: NewStep) -> None:
@@ -50,6 +60,7 @@ class StepTransaction:
         self._is_on_sqlite = self.scope.transaction is not None and self.scope.transaction.locks_store
 
     async def before_commit(self, *, blocking: bool, joins: bool) -> None:
+        """Raise if the transaction must not commit. `joins` means that the store's queries will run in the transaction."""
         if self._call.halted and (halt := self._run.halt) is not None:
             raise halt
         await self._streams.flush_if_shielded(blocking=blocking)
@@ -57,12 +68,14 @@ class StepTransaction:
             await call_blocking(self._run.check_read_set, in_place=blocking)
 
     def steps(self) -> Steps[None]:
+        """Yield the queries that save the step in the transaction. `Steps` is a generator of queries, not the job's steps."""
         assert self.step is not None
         self._is_written = True
         items = [] if self.guard.is_shielded else self._streams.unwritten()
         self._run.check_appended((yield from save_steps(*self._run.claim, self._known, self.step.entry, items)))
 
     def is_stored(self) -> bool:
+        """Ask the store whether the step is committed, and keep the result in `is_saved`. It blocks."""
         assert self.step is not None
         self.is_saved = self.step.find_committed(self._known)
         return self.is_saved
@@ -79,6 +92,7 @@ class StepTransaction:
             job, why = self._run.job, kind_and_message(error)
             log.error("job %s (%s): the step %r has committed, and stays saved: %s", job.id, job.task, self._call.step, why)
             return True
+        # The store does not have the step now. On SQLite that is final, because no server can still be committing.
         is_rolled_back = self._is_on_sqlite or (postgres_state(error) or "").startswith(_REFUSED_COMMITS)
         if not is_rolled_back:
             self._run.fail(error)  # the server may yet finish the commit
@@ -99,7 +113,8 @@ class StepTransaction:
 def check_outside_transaction(run: Run, scope: ResourceScope | None, step: str) -> None:
     """Fail the job if a step or wait begins inside an open `@app.transaction`.
 
-    The step would depend on the transaction's writes. A replay repeats those writes, and a later error rolls them back.
+    The step would depend on the transaction's writes. But a replay would repeat those writes, and a later error would roll them
+    back.
     """
     if scope is not None and (name := scope.transaction_around()) is not None:
         run.abandon(

@@ -17,11 +17,12 @@ _PAGE = 200
 
 def sent_to(store: WorkflowStore, job: str) -> list[Link]:
     """Return a job's signals, its unread messages, and the messages that its waits have taken."""
-    # Link 0 of a wait is its beginning. What was sent to the job has a number `n` above 0.
+    # The test of `n` leaves out link 0, which is a wait's beginning. The test of `outcome` leaves out timeouts.
     return [link for link in _links(store, job) if _is_sent(link) and link.n and link.outcome is State.SUCCEEDED]
 
 
 def _links(store: WorkflowStore, job: str) -> Iterator[Link]:
+    """Yield a job's links. Of the links that share a name, only those of signals and messages are sure to be complete."""
     after = None
     while page := store.links(job, _PAGE, None, after):
         yield from page
@@ -33,12 +34,13 @@ def _links(store: WorkflowStore, job: str) -> Iterator[Link]:
 
 
 def _is_sent(link: Link) -> bool:
+    """Return whether the link is stored under a name to which signals or messages go: that of a wait or of an inbox."""
     _name, tag = split_name(link.name)
     return tag in (SIGNAL, INBOX)
 
 
 class Unread:
-    """Collects the types that a rehearsal sees, each with the stored name of the wait that asked for it last."""
+    """Collects the type that a rehearsed task last asked of each signal and message, with the stored name of that wait."""
 
     def __init__(self) -> None:
         self.signals: dict[str, tuple[object, str]] = {}
@@ -47,8 +49,12 @@ class Unread:
         """The type and the wait, by message name."""
 
     def check(self, sent: Sequence[Link], saved: Container[str]) -> Finding | None:
-        """Return a finding if a link from `sent_to` may not fit its type. The replay checks the links of `saved` waits."""
-        filled = {link.name for link in sent}
+        """Return a finding if a value in `sent`, the result of `sent_to`, may not fit its type.
+
+        `saved` has the stored names of the journal's entries. The values of saved waits are skipped, because the replay checks
+        them.
+        """
+        waits_with_value = {link.name for link in sent}
         doubt = None
         for link in sent:
             if link.name in saved:
@@ -65,9 +71,10 @@ class Unread:
                 continue
             kind, wait = asked
             # Only the value that the wait would get next is sure to fail. A later wait may ask for another type. A message is
-            # next if neither a stored value nor an earlier message has filled the wait.
-            is_next = wait not in filled if tag == INBOX else wait == link.name
-            filled.add(wait)
+            # next if the wait has no value yet, either stored or from an earlier message of this loop. A signal is next if it
+            # is stored under the wait's name.
+            is_next = (wait not in waits_with_value) if tag == INBOX else (wait == link.name)
+            waits_with_value.add(wait)
             try:
                 value_decoder(kind, what)(link.result or "null")
             except ArgumentsError as error:

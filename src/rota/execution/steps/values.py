@@ -61,6 +61,10 @@ def _new_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
 
 
 def decode_value(run: Run, codec: Signature, stored: str, text: str) -> Any:
+    """Return a step's value from its JSON, or fail the job.
+
+    If the stored name has a tag, the tag selects the value's type from `TYPES`. Otherwise the codec decodes the value.
+    """
     name, tag = split_name(stored)
     try:
         return msgspec.json.decode(text, type=TYPES[tag]) if tag else codec.decode_result(text)
@@ -105,7 +109,7 @@ class NewStep:
     def find_committed(self, known: list[Link]) -> bool:
         """Return whether the step's own transaction has saved the step. It blocks.
 
-        `known` has the links that the transaction checked. If the step is saved, it replaces them in the read set.
+        `known` has the links that the transaction checked. A saved step replaces those links in the read set.
         """
         run = self._run
         found = False
@@ -143,9 +147,11 @@ class NewStep:
             self._replay.leave(self._call)
 
     def joining(self) -> None:
+        """End the run if the store has lost earlier steps. Called before the step is written in the task's transaction."""
         self._run.check_read_set(joining=True)
 
     def joined(self, result: Joined) -> None:
+        """Note that the step was written in the task's transaction, or raise if that transaction must roll back."""
         step = self._call.step
         if result is Joined.LOST:
             self._run.lose()

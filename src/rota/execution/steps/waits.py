@@ -2,6 +2,11 @@
 
 A wait for a signal has two links under one stored name. Link 0 is the journal entry with the deadline. Link 1 is the outcome:
 the signal, or a timeout, which has no `result`. A wait for a message makes the oldest unread message its link 1.
+
+Concurrent waits race, and only the winner may store its outcome. Until a wait has won, `_settle` raises `Ready` just before the
+outcome would be stored. The caller then waits until the wait has won, and calls the method again.
+
+A "try" is one call of a wait by the task. After a timeout the task may wait again, and that next try has its own stored name.
 """
 
 from __future__ import annotations
@@ -73,6 +78,7 @@ class Waits:
         self._spins: Counter[str] = Counter()
         """By step, how many waits in a row have ended at once. The key "" counts those of `wait_any`."""
         self._chosen: _Choice | None = None
+        """The result of the last `wait_any`. Unlike `unreceived`, it is never cleared."""
         self.unreceived: str | None = None
         """The name that `wait_any` has last returned, until the task calls `receive_next` for it."""
 
@@ -91,12 +97,12 @@ class Waits:
 
     def receive(self, call: Call, kind: object, timeout: Timeout, message: str | None = None) -> Any:
         """Return the value of the signal, or of the next message with the name `message`, or raise `SignalTimeout`."""
-        run, name = self._run, call.step
-        stored = wait_name(name, call.tries)
+        run, step = self._run, call.step
+        stored = wait_name(step, call.tries)
         noun = "signal" if message is None else "message"
         if message == self.unreceived:
             self.unreceived = None
-        what = f"the {noun} {name!r}"
+        what = f"the {noun} {step!r}"
         decode = self._decoder(what, kind)
         deadline = self.deadline(timeout)
         store = run.signal_store()
@@ -110,10 +116,11 @@ class Waits:
             signal = read_signal(store, run.job.id, stored)
             unread = self._first_message(store, message) if signal is None and message is not None else None
             if signal is None and unread is None:
-                self._expect(name, kind)
+                self._expect(step, kind)
                 self._check_chosen_kind(call, message)
             deadline = self.begin(call, stored, deadline, is_message=message is not None)
             if unread is not None and message is not None:
+                # If the wait has yet to win its race, `has_message` makes the caller reserve the next turn for the message.
                 call.has_message = not call.may_settle and _fits(decode, unread)
                 self._settle(call, arrival=unread.arrival)
                 self._take(message, stored)
@@ -121,7 +128,7 @@ class Waits:
             if signal is None:
                 self.listen_until(deadline, f"waits for {what}")
                 self._settle(call, over_at=deadline)
-                self._record(call, None)
+                self._record(call, None)  # `None` records a timeout
                 signal = read_signal(store, run.job.id, stored)
         if signal is None:  # a fresh retry of the job has dropped the outcome
             run.lose()
@@ -133,10 +140,11 @@ class Waits:
         try:
             return decode(signal.result)
         except ArgumentsError as error:
-            if self._journal.went_on_after(stored):  # it was valid, and the job may have acted on it
-                run.abandon(mismatch(str(error), f"{retry_from(name)}, and send the signal again"))
+            # If an earlier run went on after this wait, the value fitted that run's type, and the job may have acted on it.
+            if self._journal.went_on_after(stored):
+                run.abandon(mismatch(str(error), f"{retry_from(step)}, and send the signal again"))
             # These marks make a manual retry drop the value.
-            for wait in (stored, *self._deciding_wait(stored, message or name)):
+            for wait in (stored, *self._deciding_wait(stored, message or step)):
                 self._journal.add(wait_mark(wait, REJECTED), "null")
             self._journal.flush()
             run.abandon(f"{error}; retry the job, which drops this {noun}, and send it again")
@@ -156,10 +164,12 @@ class Waits:
         if call.tries and is_new:
             self._check_may_wait_again(call, deadline)
         with suspended_if_unavailable():
+            # The decision is the stored outcome of this wait: the chosen name, or a timeout.
             decision = None if is_new else read_signal(store, run.job.id, stored)
             needs_arrival = decision is None or (call.event is None and self._replay.is_concurrent)
             first = None
-            # The earliest arrival decides the outcome. If a decision is stored, the arrival only ranks this wait in a race.
+            # `first` is the signal or message that arrived first. Without a stored decision, it decides the outcome. With one,
+            # its arrival time only ranks this wait in a race, which is needed if the wait has no saved turn (`call.event`).
             if needs_arrival:
                 first = _earliest(cast(ExtendedStore, store).first_links(run.job.id, list(sources)))
             arrival = 0 if first is None else first.arrival or 0
@@ -182,7 +192,7 @@ class Waits:
                     if first is None:
                         self.listen_until(deadline, f"waits for {what}")
                     self._settle(call, over_at=deadline)
-                    self._record(call, None)
+                    self._record(call, None)  # `None` records a timeout
                 decision = read_signal(store, run.job.id, stored)
         if decision is None:  # a fresh retry of the job has dropped the outcome
             run.lose()
@@ -202,7 +212,7 @@ class Waits:
         return NEVER if timeout is None else self._run.now() + to_delay(timeout, "timeout")
 
     def begin(self, call: Call, name: str, deadline: Micros, *, is_message: bool = False) -> Micros:
-        """Save the deadline of a wait under this stored name, unless the wait is saved. Return the deadline that applies."""
+        """Save a wait's deadline under the stored name `name`, unless the wait is saved. Return the deadline that applies."""
         if name in self._journal.saved:
             return self.renewed(call, self._journal.fields(name, "until", "wait")["until"], deadline)
         with suspended_if_unavailable():
@@ -213,12 +223,16 @@ class Waits:
     def renewed(self, call: Call, first: Micros, requested: Micros) -> Micros:
         """Return the deadline of a saved wait.
 
-        `first` is the deadline of the wait's first call, and `requested` is the deadline that this call asks for. A new call
-        after a cancelled call saves and returns `requested`. Any other call gets the latest saved deadline. That includes the
-        cancelled calls in a replay, which the task cancels again before any outcome is due.
+        `first` is the deadline of the wait's first call, and `requested` is the deadline that this call asks for.
+
+        The task may cancel a wait and call it again. If no earlier run has made that repeated call, the call renews the wait:
+        it saves and returns `requested`. Any other call gets the latest saved deadline. That includes the cancelled calls in a
+        replay, which the task cancels again before any outcome is due.
         """
         latest = self._journal.replay_state.renewals.get(call.stored, Renewal(0, first))
-        if call.cancellations <= latest.cancellations or call.event is not None or self._journal.went_on_after(call.stored):
+        is_known_call = call.cancellations <= latest.cancellations
+        # The other two tests find a wait that has already ended: it has a saved turn, or the task went on after it.
+        if is_known_call or call.event is not None or self._journal.went_on_after(call.stored):
             return latest.until
         self._run.check_not_stopped()
         self._renew(call, requested)
@@ -241,25 +255,26 @@ class Waits:
 
     def _check_may_wait_again(self, call: Call, deadline: Micros) -> None:
         """Fail the job if a wait that has timed out cannot be repeated, or times out at once in an endless loop."""
-        run, journal, name = self._run, self._journal, call.step
-        previous = wait_name(name, call.tries - 1)
+        run, journal, step = self._run, self._journal, call.step
+        previous = wait_name(step, call.tries - 1)
         if previous not in journal.saved:
-            advice = f"give each step its own name, or {retry_from(name)}"
-            run.abandon(mismatch(f"the saved error of {name!r} belongs to no wait", advice))
+            advice = f"give each step its own name, or {retry_from(step)}"
+            run.abandon(mismatch(f"the saved error of {step!r} belongs to no wait", advice))
         # A replay skips the earlier wait together with the step around it, and would mistake this wait for the earlier one.
-        if outer := self.returned_around(name, call.tries - 1):
+        if outer := self.returned_around(step, call.tries - 1):
             run.abandon(
-                f"the wait for the signal {name!r} timed out inside the step {outer!r}, which has returned: to wait again, "
+                f"the wait for the signal {step!r} timed out inside the step {outer!r}, which has returned: to wait again, "
                 "call receive outside steps"
             )
         ends_at_once = run.client.app.eager or (deadline <= run.now() and journal.last_progress() == previous)
-        self._spins[name] = self._spins[name] + 1 if ends_at_once else 0
-        if self._spins[name] >= MAX_SPINS:
+        self._spins[step] = self._spins[step] + 1 if ends_at_once else 0
+        if self._spins[step] >= MAX_SPINS:
             advice = "use rota.testing.fresh_store(app)" if run.client.app.eager else "pass a timeout that lies in the future"
-            run.abandon(f"the wait for the signal {name!r} timed out at once {MAX_SPINS:,} times: end the loop, or {advice}")
+            run.abandon(f"the wait for the signal {step!r} timed out at once {MAX_SPINS:,} times: end the loop, or {advice}")
 
     def _check_progress(self, first: Link | None) -> None:
         """Fail a job that calls `wait_any` in a loop and never receives the signal or message that was found."""
+        # The call repeats the last `wait_any` if something has arrived, and the job has saved no step or wait since that call.
         repeats = first is not None and self._chosen is not None and self._journal.last_progress() == self._chosen.wait
         self._spins[""] = self._spins[""] + 1 if repeats else 0
         if self._chosen is not None and self._spins[""] >= MAX_SPINS:
@@ -329,7 +344,7 @@ class Waits:
         return next(iter(store.links(self._run.job.id, 1, inbox_name(message))), None)
 
     def _take(self, message: str, stored: str) -> None:
-        """Make the oldest unread message the signal of this wait. A wait that the task has abandoned takes none."""
+        """Make the oldest unread message the signal of this wait. Once the task function has ended, a wait takes no message."""
         run, inbox = self._run, inbox_name(message)
         if run.rehearsed is not None:
             return
@@ -360,9 +375,10 @@ class Waits:
             self._journal.flush()
 
     def _record(self, call: Call, name: str | None, *because: Link) -> None:
-        """Store the name that `wait_any` has found, or a timeout if `name` is `None`, unless the wait has an outcome by now.
+        """Store the outcome of a `receive` or `wait_any`, unless the wait has an outcome by now.
 
-        `because` has the links on which the outcome rests. The write checks that the store still has them.
+        `name` is the name that `wait_any` has found, or `None` for a timeout. `because` has the links on which the outcome
+        rests. The write checks that the store still has them.
         """
         self._run.check_not_rehearsed()
         self._run.check_not_stopped()

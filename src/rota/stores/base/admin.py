@@ -96,8 +96,8 @@ class JobAdmin(Protocol):
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         """Change the priority, queue or due time of the waiting jobs among `ids`, and return a result for each id.
 
-        `only` works as in `change`. A job that is due in the future becomes scheduled, and any other job becomes queued. But a
-        scheduled job stays scheduled unless its due time is changed. A held job is queued, so that its limits are checked
+        `only` works as in `change`. A scheduled job whose due time is not changed stays scheduled. Any other waiting job
+        becomes scheduled if it is due in the future, and otherwise queued. So a held job is queued, and its limits are checked
         again. Running and finished jobs are left unchanged. Notifies idle workers.
         """
         ...
@@ -105,8 +105,8 @@ class JobAdmin(Protocol):
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         """Delete up to `limit` finished jobs that are older than the retention period of their state in `ages`.
 
-        Age is measured from when the job finished. Jobs in other states are kept. Also deletes unused limit partitions, and
-        schedules whose `keep_until` has passed.
+        Age is measured from when the job finished. Jobs whose state is not in `ages` are kept. Also deletes unused limit
+        partitions, and schedules whose `keep_until` has passed.
         """
         ...
 

@@ -49,8 +49,11 @@ class WorkerChannel(Protocol):
         """Sleep until `bell` is notified, a reply may have arrived, the store signals new work, or `timeout` seconds pass.
 
         Returns whether the store signalled new work. A signal may be spurious, and a signal that came since the previous call
-        counts too. If the result is true, the channel has already posted the claim `when_rung`, using the store's clock, so
-        that a new job starts without further delay.
+        counts too.
+
+        `when_rung` is the claim to post when the store signals new work. `bell` does not trigger that claim. If `when_rung` is
+        given and the result is true, the channel has already posted the claim, using the store's clock, so that a new job
+        starts without further delay.
         """
         ...
 
@@ -71,7 +74,10 @@ class ChannelFeatures(Struct, frozen=True):
     reports_commits: bool = False
     """Whether every commit ends the channel's `wait`, even a commit that adds no job."""
     post_idle: Callable[[Sequence[Completion], ClaimRequest], None] | None = None
-    """The worker calls this instead of a `post` without a claim, if it will then wait with the given `ClaimRequest`."""
+    """Posts completions for a worker that claims nothing now and is about to wait. It is called instead of `post`.
+
+    The `ClaimRequest` is the claim that the worker will pass to `wait` as `when_rung`.
+    """
     delivers: bool = False
     """Whether the store, after `post_idle`, claims a new job for the worker as soon as that job is enqueued."""
 

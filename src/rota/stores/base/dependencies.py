@@ -1,4 +1,9 @@
-"""The store roles for dependencies and sequences."""
+"""The store roles for dependencies and sequences.
+
+A link (`rota.model.Link`) is a record of a job. It holds one of the job's steps, or refers to another job that the job waits
+for. That other job is the link's "parent", even if it is one of the job's "children": the jobs that its steps enqueued. If a
+link is "strict", the job is cancelled unless the parent succeeds.
+"""
 
 from __future__ import annotations
 
@@ -17,12 +22,12 @@ class WorkflowStore(Protocol):
       A job that is skipped because its unique key is taken gets no links. If all of a job's parents have finished, the insert
       itself may end the job's wait.
     - When a parent finishes or is deleted, in whatever way, its outcome is copied atomically to the links that wait for it.
-      This also applies to a parent that is not kept.
-    - `promote` counts the links whose parents have finished: a counted link no longer makes its job wait. One call counts a
-      bounded number of links, and `next_in` is zero while more remain. `FinishResult.promote` asks the worker to call
+      This also applies to a parent that is not kept, which means that it is deleted as soon as it finishes.
+    - A link whose parent has finished still makes its job wait, until `promote` has marked the link as "counted". One call
+      marks a bounded number of links, and `next_in` is zero while more remain. `FinishResult.promote` asks the worker to call
       `promote`, and `Promoted.settled` shows progress.
-    - When a job's last link is counted, `promote` queues the job, or schedules it for `not_before`. If a strict parent did not
-      succeed, `promote` cancels the job, with that parent's id and reason.
+    - When a job's last link is counted, `promote` queues the job, or schedules it for `not_before`. If the parent of a strict
+      link did not succeed, `promote` cancels the job, with that parent's id and reason.
     - Cancelling or deleting an unfinished job cancels its unfinished children, which are the jobs that its steps enqueued.
     - A manual retry or an edit never skips a job's wait for other jobs: a new time becomes `not_before`.
     - A retried job waits again for the parents that had not succeeded, and joins its sequence at the end. Its children that had
@@ -49,7 +54,10 @@ class WorkflowStore(Protocol):
         ...
 
     def waiting(self, ids: Sequence[str], name: str | None = None) -> dict[str, Waiting]:
-        """Count each job's links to parents by outcome. `name` selects one name. A job without such links is omitted."""
+        """Return how many of each job's links to parents have each outcome. A job without such links is omitted.
+
+        With `name`, only the links of that name are included.
+        """
         ...
 
     def save_step(
@@ -79,9 +87,8 @@ class DependencyOperations(WorkflowStore, Protocol):
 
     - A manual retry of a parent makes its followers wait for that parent again. A follower does not wait again if it is
       running, has finished, or has saved a step since it stopped waiting for that link.
-    - One more exception keeps two jobs from waiting for each other. Suppose that the retried parent, or a job that the parent
-      waits for, is behind another job in a sequence. Then a follower does not wait again if it has a sequence or followers of
-      its own.
+    - Suppose that the retried parent, or a job that the parent waits for, is behind another job in a sequence. Then a follower
+      also does not wait again if it has a sequence or followers of its own. This keeps two jobs from waiting for each other.
     - A manual retry of a finished job gives each of the job's links the current outcome of its parent, or else the parent's
       `kept_outcome`. The retry also repeats the children whose results were dropped. If a child that would be repeated is gone,
       the link to that child becomes `cancelled` with the reason `rota.rules.dependencies.MISSING`.
@@ -95,7 +102,10 @@ class DependencyOperations(WorkflowStore, Protocol):
         ...
 
     def blocking_halted(self, limit: int) -> list[str]:
-        """Return the ids of up to `limit` halted jobs whose sequence has unfinished jobs, oldest first."""
+        """Return the ids of up to `limit` halted jobs whose sequence has unfinished jobs, oldest first.
+
+        A halted job is a failed job that has `halt`, and so keeps its place in its sequence.
+        """
         ...
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
@@ -113,9 +123,9 @@ class DependencyOperations(WorkflowStore, Protocol):
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         """Count the scheduled jobs that are not due, but that `promote` would queue or cancel now, by queue and task.
 
-        These are the jobs whose links have ended and are not counted yet, and the expired jobs that other jobs wait for.
-        `oldest` is the time since which `promote` could have done so, or the current time if that time is unknown. Writes
-        nothing.
+        There are two kinds: the jobs whose links have an outcome but are not marked as counted yet, and the expired jobs that
+        other jobs wait for. `oldest` is the time since which `promote` could have queued or cancelled a job, or the current
+        time if that time is unknown. Writes nothing.
         """
         ...
 
@@ -124,8 +134,10 @@ class DependencyOperations(WorkflowStore, Protocol):
     ) -> bool:
         """Insert jobs in place of a step's `MISSING` children. The keys of `children` are link numbers.
 
-        An entry whose link is not `MISSING` is skipped, and its job is not inserted.
+        A child is `MISSING` if a retry had to repeat it, but found it no longer stored. An entry whose link is not `MISSING` is
+        skipped, and its job is not inserted.
 
-        Returns false, and changes nothing more, unless the worker holds this claim of the job. Durable on return.
+        Returns false unless the worker holds this claim of the job. A store may insert the children in several chunks. If the
+        claim is lost in between, the earlier chunks stay. Durable on return.
         """
         ...

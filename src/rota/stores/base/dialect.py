@@ -140,7 +140,7 @@ class Dialect(Protocol):
         ...
 
     def learn(self) -> None:
-        """Query the store for the identity of its database. Blocks. `check` calls it if necessary."""
+        """Query the store for the identity of its database. Blocks. `check` calls it if needed, unless `learns_on_demand`."""
         ...
 
     def statements(self, query: str, params: Params) -> list[Statement]:

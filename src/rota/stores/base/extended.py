@@ -55,9 +55,11 @@ class ExtendedStore(
     def require(self, gate: Gate) -> None:
         """Raise the store's required version to the gate's version, unless it is already as high. It is never lowered.
 
-        From then on an older worker can neither claim nor register. That worker can still finish or release the jobs that it
-        has. Its heartbeats renew its lease but raise `SchemaMismatch`. If the worker dies, its jobs are rescued when its lease
-        expires.
+        A gate has the first store version whose workers honour a feature. To "raise a gate" is to require that version.
+
+        Once a gate is raised, an older worker can neither claim nor register. That worker can still finish or release the jobs
+        that it has. Its heartbeats renew its lease but raise `SchemaMismatch`. If the worker dies, its jobs are rescued when
+        its lease expires.
         """
         ...
 
@@ -65,8 +67,8 @@ class ExtendedStore(
         """Cancel up to `limit` waiting jobs whose expiry time has come, and return how many. `promote` does this first.
 
         Storing the first job with an expiry time raises the gate `EXPIRY`. A claim reports the time that is left, and the
-        worker decides whether the job has expired. The outcome of an attempt that started clears the job's expiry time. Every
-        attempt counts as started, except a release that took no time.
+        worker decides whether the job has expired. Recording an attempt's outcome clears the job's expiry time, because the job
+        has started. The only exception is a release that took no time, which does not count as a start.
         """
         ...
 
@@ -78,7 +80,10 @@ class ExtendedStore(
         ...
 
     def locked_jobs(self, id: str | None = None) -> list[LockedJob]:
-        """Return the locked jobs. With `id`, return only that job, if it is locked. A read-only user gets an empty list."""
+        """Return the waiting jobs that an open transaction has locked. With `id`, return only that job, if it is locked.
+
+        A read-only user gets an empty list.
+        """
         ...
 
     def key_values(self) -> KeyValues:

@@ -61,22 +61,23 @@ class JobQueue(Protocol):
         """Record the outcomes of these attempts and claim for `ask`, in one round trip and one transaction. Durable on return.
 
         Each job releases its limit permits, and a job held by the limit is queued in its place. The partitions in a
-        completion's `closes` start a cooldown. Both rules also apply when a job ends through `lost`, `leave` or `reconcile`.
+        completion's `closes` start a cooldown. Both things also happen when a job ends through `lost`, `leave` or
+        `reconcile`.
 
         Writes are fenced by worker, job id and claim number. An attempt that was taken over changes nothing and is not in
         `counted`. An outcome that arrives after the lease expired is accepted if the job has not been rescued yet.
 
         An outcome may ask for the job to run again after a wait. If that wait is zero, the job is queued immediately, and
-        otherwise it is scheduled. But if the job's cancellation was requested, the job is cancelled and kept instead.
+        otherwise it is scheduled. But if the job's cancellation was requested, the job is cancelled instead, and stays stored.
         """
         ...
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
         """Record the outcomes of attempts that used transactional completion. Durable on return.
 
-        Never waits for the tasks' transactions. If a transaction rolled back, the outcome is written as in `finish`. If the
-        transaction committed, the job stays succeeded and its limit permits are released. A committed attempt is treated the
-        same way if its job was manually retried since.
+        Never waits for the tasks' transactions: if a transaction is still open, nothing is written for its attempt. If the
+        transaction rolled back, the outcome is written as in `finish`. If the transaction committed, the job stays succeeded
+        and its limit permits are released. A committed attempt is treated the same way if its job was manually retried since.
 
         Fenced like `finish`: an attempt that was taken over, or whose job was deleted, is in none of the sets of `Settled`.
         """

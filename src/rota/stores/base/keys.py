@@ -1,4 +1,8 @@
-"""The store roles for unique keys."""
+"""The store roles for unique keys.
+
+A unique key prevents duplicates at most until its job has finished. A job with `key_for` also stores its unique key as a
+"lasting key": a separate record that prevents duplicates for the duration `key_for`, even after the job has been deleted.
+"""
 
 from __future__ import annotations
 
@@ -19,9 +23,10 @@ class KeyStore(Protocol):
         A store that has this method supports lasting keys, and must follow these rules:
 
         - Adding a job with `key_for` stores its lasting key atomically. A job that is skipped, because an unfinished job has
-          its unique key, stores no unexpired key.
-        - Until the lasting key expires, inserting a job with that key and `key_for` returns the id of the job that stored the
-          key. The result has `existed` set, unless the new job has that same id. The new job's parents are not checked.
+          its unique key, does not take the lasting key. It may leave behind a lasting key that is already expired.
+        - Until the lasting key expires, a new job with that key and `key_for` is skipped, and its parents are not checked. The
+          result has the id of the job that stored the key. `existed` is set unless that is the new job's own id, as in an
+          insert that is sent again.
         - A job without `key_for` ignores the lasting key.
         - No change to a job changes its lasting key. `prune` deletes expired keys.
         - Storing a schedule whose job has `key_for` shuts out older workers (`require`).
@@ -43,10 +48,11 @@ class KeyOperations(KeyStore, Protocol):
     def debounce(self, job: NewJob, now: Micros | None = None) -> Inserted:
         """Insert a job as if it had `replace` set. `insert` and `fire` do the same for the jobs that have `replace`.
 
-        If a waiting job has the key, that job keeps its id and creation time, takes everything else from `job`, and gets all
-        its attempts back. If a running job has the key, that job gives up the key, and `job` is added.
+        If a waiting job has the unique key of `job`, that job keeps its id and creation time, takes everything else from `job`,
+        and gets all its attempts back. If a running job has the unique key, that job gives up the key, and `job` is added.
 
-        A store that keeps `JobRow.debounce_key` also makes sure that the newest arguments run last:
+        `JobRow.debounce_key` is the unique key with which a job was debounced, and stays after the job has given up that key. A
+        store that keeps this field also makes sure that the newest arguments run last:
 
         - An added job waits until the earlier unfinished job with the same debounce key has finished.
         - If the earlier job waits to run again and has no steps, signals or items, the added job supersedes it, at the latest
@@ -66,13 +72,14 @@ class KeyOperations(KeyStore, Protocol):
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
         """Return those of these unique keys that a stored job has, finished or not. The result may include keys of other tasks.
 
-        A store that has this method must follow these rules for jobs with a `request`:
+        A store that has this method must also support `NewJob.request`. A request is a group of calls, one per job, that is
+        carried out only once, even if it is sent again. These rules apply to jobs with a `request`:
 
         - The insert atomically stores the request's key, as a lasting key under the task `NO_TASK`. The key lists the job id
           that each call of the request got.
-        - While that key is stored, no job of the request is added, and none replaces another job. The result of each job has
-          the id at the job's position in the list, or the last id if the list is shorter. The result has `existed` set, unless
-          the job itself has that id.
+        - While the request's key is stored, no job of the request is added, and none replaces another job. Each job's result
+          has the id that the key lists at the job's position, or the last id if the list is shorter. `existed` is set unless
+          that is the job's own id.
         - `prune` extends an expired key of a request while one of the request's jobs is stored.
         """
         ...

@@ -1,4 +1,8 @@
-"""The optional store role for concurrency and rate limits."""
+"""The optional store role for concurrency and rate limits.
+
+A limit's "size" is the concurrency or rate that it allows. A "partition" is the unit in which a limit is enforced: the whole
+limit, or one key of a limit that has a key function.
+"""
 
 from __future__ import annotations
 
@@ -30,6 +34,8 @@ class LimitStore(Protocol):
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         """Backfill these permits for attempts that are still running, even if the partitions are full. Idempotent.
+
+        These are the attempts whose worker does not know some of their limits, and so has taken no permits for those limits.
 
         A permit counts until its attempt ends. The worker does not list a backfilled permit in `Completion.places`. Even so, a
         claim must admit the partition's held jobs within 50 ms of the attempt's end. The store prompts that claim with

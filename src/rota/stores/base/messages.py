@@ -1,4 +1,8 @@
-"""The store roles for signals, streams and messages."""
+"""The store roles for signals, streams and messages.
+
+All three are stored as links of their job, and a link has a name and a number. Under the name of a wait, link 0 is the wait's
+beginning, and link 1 is its signal or timeout. An "inbox" is the links that hold a job's unread messages of one name.
+"""
 
 from __future__ import annotations
 
@@ -23,9 +27,9 @@ class SignalStore(WorkflowStore, Protocol):
       committed, one of its children does not succeed, or the last child of a step finishes. No other waiting job is affected.
     - If such an event happens while the job runs, the job is queued as soon as it is snoozed with `listens`. If the event
       happens in a caller's transaction, the store may leave it to `promote` to queue the job.
-    - A manual retry of a finished job drops the waits that got no signal, and their timeouts. A wait stays if the job had
-      caught its error and gone on. If a dropped wait belongs to a gather, the retried job does not wait for its children before
-      it runs.
+    - A manual retry of a finished job drops the waits that got no signal, and their timeouts. The exception is a wait whose
+      error, such as a timeout, the job had caught before it went on. If a dropped wait belongs to a gather, the retried job
+      does not wait for its children before it runs.
     - A retry that drops a job's steps drops the job's signals and stream items too. Only the last item of each stream stays,
       without its result.
     - A job with `halt` that fails is always kept, and never pruned. The later jobs of its sequence treat this halted job as
@@ -76,7 +80,11 @@ class MessageOperations(SignalStore, Protocol):
         ...
 
     def early_signal_bytes(self, job: str, name: str) -> int | None:
-        """Return the size of the signals that a job has not asked for, or `None` if the job has a link of this stored name."""
+        """Return the total size of the job's early signals: those for which no wait has begun.
+
+        `name` is the stored name of a signal that is about to be sent. Returns `None` if the job already has a link of that
+        name, because the signal would then not add to the early signals.
+        """
         ...
 
     def post(self, message: Message, now: Micros | None = None) -> Posted:
@@ -96,13 +104,16 @@ class MessageOperations(SignalStore, Protocol):
         The operation is atomic, and raises the gate `ENVELOPES`. The message is a duplicate if its `id_key` is still stored, or
         if the job that has the key has recorded the message's id. An `id_key` lasts for `id_for`.
 
-        A job may finish without having read all the messages that were posted to its key. Those messages are posted to the key
-        again if the job succeeded, or if its run ended the job and the job is not kept. They stay in order, and ahead of later
-        messages. The store may leave this to `promote`.
+        A job may finish without having read all the messages that were posted to its key. For each unread message, the first
+        of these rules that fits applies:
 
-        Two kinds of unread message are not posted again: the message that started the job, and the messages of a job that ends
-        in any other way. These messages stay with their job, and lose their ids when the job is deleted. `promote` logs both
-        kinds.
+        1. The message that started the job stays with the job.
+        2. The message is posted to the key again if the job succeeded. The same holds if the outcome of a run finished the job
+           and the job is not kept, as when it fails and failed jobs are not kept. Such messages stay in order, and ahead of
+           later messages. The store may leave the posting to `promote`.
+        3. Any other message stays with the job.
+
+        `promote` logs the messages that stay with their job. Their ids are forgotten when the job is deleted.
         """
         ...
 

@@ -1,4 +1,8 @@
-"""The store role for periodic jobs."""
+"""The store roles for periodic jobs.
+
+There are two kinds of schedule. Code defines a "declared" schedule, and the store has only its state, a `ScheduleRow`. A
+"stored" schedule is saved at run time, and the store has all of it, including the job to enqueue.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +14,7 @@ from rota.model import DueSchedules, Inserted, NewJob, ScheduleChange, Scheduled
 
 
 class ScheduleStore(Protocol):
-    """The part of a `Store` for periodic jobs."""
+    """The part of a `Store` for declared schedules."""
 
     def schedules(self, now: Micros | None = None) -> tuple[Micros, list[ScheduleRow]]:
         """Return the current time and all schedules, ordered by task and name, in one read."""
@@ -34,10 +38,12 @@ class ScheduleStore(Protocol):
 
 
 class ScheduleOperations(Protocol):
-    """The schedules that are saved at run time."""
+    """The operations for stored schedules."""
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
         """Atomically replace the records under a task and name with the records that `change` returns.
+
+        The records are the state of a declared schedule and a stored schedule. Either may be missing.
 
         Returns whether the new records differ from the old ones. Durable on return, and wakes idle workers. If `change` raises,
         nothing is changed.
@@ -57,7 +63,9 @@ class ScheduleOperations(Protocol):
         ...
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
-        """Advance each stored schedule that still has the revision of `before`, atomically with the insert of its job.
+        """Advance the stored schedule of each run, atomically with the insert of the run's job.
+
+        A schedule advances only if it still has the revision of `ScheduledRun.before`.
 
         Returns the schedules that advanced, each with the result of its insert. A schedule that another transaction has locked
         is left out. Raises `Locked`, and changes nothing, if a transaction holds the unique key of a job.

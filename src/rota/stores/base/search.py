@@ -99,7 +99,7 @@ class SearchOperations(Protocol):
         ...
 
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
-        """For each task, return up to `each` jobs as `failures` would, or with `retrying` as the method `retrying` would.
+        """Like `failures`, but return up to `each` jobs of each task. If `retrying` is true, like the method `retrying`.
 
         The limit applies to each task separately, so the newer jobs of one task do not crowd out the jobs of another.
         """

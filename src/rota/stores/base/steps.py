@@ -159,7 +159,7 @@ def pages(known: Sequence[Link]) -> Iterator[tuple[Query, list[Link]]]:
         page = list(group)
         first, last = page[0].n, page[-1].n
         limit = last - first + 1
-        after = (name, first - 1) if first else None
+        after = (name, first - 1) if first else None  # a page that begins at link 0 has no link to follow
         yield (job, limit, name, after), page
 
 

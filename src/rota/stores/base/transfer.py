@@ -17,7 +17,8 @@ class TransferStore(Protocol):
 
         Jobs, workers, tasks, limits, queues and schedules become read-only, also for older processes and for callers' own
         connections. Writes in progress have ended when this returns. If they do not end, the call raises `StoreUnavailable`,
-        naming what is still running. If the lock is `done`, `StoreSealed` has `for_good` set, so that workers do not wait.
+        naming what is still running. A lock with `done` marks a complete transfer. `StoreSealed` then has `for_good` set, so
+        that workers do not wait.
 
         A transfer may be run several times, and all its runs use the same lock id.
 

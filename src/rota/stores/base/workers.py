@@ -55,7 +55,7 @@ class WorkerRegistry(Protocol):
     def lost(self, limit: int, now: Micros | None = None) -> Reaped:
         """Rescue up to `limit` jobs of workers whose lease has expired, and remove those workers once they have no jobs.
 
-        A lease expires at `lease_until`, not after it. A removed worker that comes back is fenced: it is no longer registered.
+        A lease has expired once `now >= lease_until`. A removed worker that comes back is fenced: it is no longer registered.
         The result's `next_in` is zero while more jobs remain to be rescued.
 
         The lost attempt counts. A job with attempts left is requeued immediately. Any other job fails, with the attempt outcome
@@ -63,8 +63,8 @@ class WorkerRegistry(Protocol):
         rules for recorded starts.
 
         A store that counts `Claimed.spared` may spare a job, which means that the lost attempt does not count. A job is spared
-        if `rota.rules.retry.crashes.may_be_spared` allows it and its worker has other jobs. Such a store exceeds `limit` rather
-        than leave that job behind as its worker's only job.
+        if `rota.rules.retry.crashes.may_be_spared` allows it and its worker has other jobs. If `limit` would leave such a job
+        behind as its worker's only job, the next call could not spare it. The store then exceeds `limit` to rescue the job now.
         """
         ...
 

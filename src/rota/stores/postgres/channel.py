@@ -28,12 +28,14 @@ _TEST_SECONDS = 2.0
 class PostgresChannel:
     """Runs LISTEN on the connection that claims, so a notification finds both the backend and this thread awake.
 
-    The connection listens to two notification channels: one wakes all workers, and one wakes only this worker. Each of the two
-    has a standby channel, which reports that a job woke another worker. The other worker may be dead, frozen or busy, so this
-    worker goes on standby: it claims too, about a second later. The delayed claim covers all jobs that arrive until then, so
-    the connection stops listening to the standby channels meanwhile.
+    Within this class, a "channel" is a notification channel of Postgres. The connection listens to two channels that wake it:
+    `queries.channel` wakes all workers, and `wake_channel` wakes only this worker.
 
-    Notifications do not pass through a transaction pooler. Behind such a pooler, `wait` only sleeps.
+    Each of the two also has a standby channel, which reports that a job woke another worker. The other worker may be dead,
+    frozen or busy, so this worker goes on standby: it claims too, about a second later. The delayed claim covers all jobs that
+    arrive until then, so the connection stops listening to the standby channels meanwhile.
+
+    Notifications do not pass through a transaction pooler. Behind such a pooler, a new job does not end `wait`.
 
     `verify` and `notify` are given if the connection is to `listen_url`. `verify` checks the connection before it is used.
     `notify` sends a notification to a channel over another connection.
@@ -51,12 +53,12 @@ class PostgresChannel:
         self._ranges = ranges
         self._pool = pool
         self._queries = queries
-        self._pipeline = pool.connect("generic")
+        self._pipeline = pool.connect(plan_mode="generic")
         # Some poolers release the server connection after the first transaction and drop the replies to a second one.
         # Behind a pooler, only one transaction may therefore be in flight.
         self.ahead = 1 if self._pipeline.pooled else 2
         self.wakes_one = not self._pipeline.pooled
-        """Whether notifications arrive on this connection."""
+        """Whether notifications arrive on this connection. It is named after `ChannelFeatures.wakes_one`, which it decides."""
         self._standby_channels = (queries.channel + STANDBY_SUFFIX, wake_channel + STANDBY_SUFFIX)
         self._standby_until: float | None = None
         if pool.pooler_detected and notify is None:
@@ -71,8 +73,8 @@ class PostgresChannel:
             with pool.errors:
                 if verify is not None:
                     verify(Session(self._pipeline, queries))
-                # `listen_url` seems to lead to a pooler that the user did not declare. Notifications still work if
-                # the pooler is in session mode, so test them.
+                # If `listen_url` seems to lead to a pooler (`pooled`) that the user did not declare (`pool.pooler`), test the
+                # notifications. They still work if the pooler is in session mode.
                 if self._pipeline.pooled and not pool.pooler and notify is not None:
                     self.wakes_one = self._receives_notifications(f"{wake_channel}_test", notify)
                 if self.wakes_one:
@@ -98,6 +100,10 @@ class PostgresChannel:
             return results
 
     def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
+        """Sleep until the server sends something, `wakeup` is notified, or at most `timeout` seconds.
+
+        Returns whether a notification has arrived, or the standby has ended. In that case, `on_notify` has already been sent.
+        """
         pipeline = self._pipeline
         self._ranges.update_for(on_notify)
         with self._pool.errors:
@@ -122,8 +128,8 @@ class PostgresChannel:
     def _receives_notifications(self, channel: str, notify: Callable[[str], object]) -> bool:
         """Test whether a notification reaches this connection while it is idle, and warn if it does not.
 
-        A process id that differs from the backend's shows only that there is a proxy. A proxy in session mode passes this
-        test.
+        The pool detects a pooler by a process id that differs from the backend's. That does not show the pooler's mode. A
+        pooler in session mode passes this test.
         """
         pipeline = self._pipeline
         self._run("listen", channel)
@@ -156,8 +162,9 @@ class PostgresChannel:
     def _update_standby(self) -> None:
         """Begin or end the standby. The end of the standby counts as a notification, and so triggers a claim."""
         pipeline = self._pipeline
+        # `notified` means that this worker was woken. `other_notified` means that a standby channel has reported a job.
         if pipeline.notified:
-            pipeline.other_notified = False  # the claim that follows covers those jobs
+            pipeline.other_notified = False  # the claim that follows covers the reported jobs too
         elif not pipeline.idle:
             return  # the pending replies would be mistaken for the reply to LISTEN or UNLISTEN
         elif self._standby_until is None:
