@@ -1,4 +1,4 @@
-"""`KeyValues` as plain keys under the store's prefix."""
+"""`KeyValues`, in which a Celery application keeps values such as its results, as plain keys under the store's prefix."""
 
 from __future__ import annotations
 

@@ -2,9 +2,13 @@
 -- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged. A job whose
 -- unique key is held by another job is not added. With `parents_checked`, the caller has made sure that all parents exist.
 --
--- Each entry of `jobs` comes from `records.encode_job`. `batches` has plain jobs, grouped by their common fields as [task,
--- queue, priority, run_at, delay, ids, lengths], with no repeated id. A plain job's header is its packed fields before CREATED.
--- ARGV[2] is the concatenation of all these headers, and `lengths` has the length of each.
+-- The new jobs come in two forms:
+-- - Each entry of `jobs` is one job from `records.encode_job`.
+-- - Each entry of `batches` is a group of plain jobs with common fields, as [task, queue, priority, run_at, delay, ids,
+--   lengths]. No id is repeated. These groups are unrelated to the batches that a task function runs.
+--
+-- A plain job's *header* (`head` in the code) is its packed fields before CREATED. ARGV[2] is the concatenation of the headers
+-- of all jobs in `batches`, and `lengths` has the length of each header.
 --
 -- The reply has one of three forms, whose indexes count from 0:
 -- - An id that already belongs to a different job. Nothing was added. A dry run checks only for such an id.
@@ -16,7 +20,7 @@ local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
 local heads = ARGV[2]
 local head_at = 1 -- where the header of the next plain job to add begins
 
--- Return the first id that belongs to a different job. Reads all ids, so `job_cache` is complete afterwards.
+-- Return the first id that belongs to a different job. If there is none, `job_cache` afterwards has an entry for every new id.
 local function collision()
   local at = 1
   for _, each in ipairs(batches) do
@@ -58,7 +62,7 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   local due = run_at or now + delay
   local state = due > now and 'scheduled' or 'queued'
   local tail = pack(now, state, due)
-  local key, band
+  local key, band -- the sorted set that the jobs join and, for queued jobs, their band; see `turns.lua`
   if state == 'queued' then
     key = waitlist_key('queued', queue, priority)
     band = 'queued:' .. priority .. ':' .. queue
@@ -70,9 +74,9 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
     local head = heads:sub(head_at, head_at + lengths[number] - 1)
     head_at = head_at + lengths[number]
     if not job_cache[id] then
-      unsaved[id] = PLAIN_HEAD .. head .. tail
+      unsaved[id] = PLAIN_HEAD .. head .. tail -- the array's own header, the fields before CREATED, and the remaining fields
       add(key, due, id)
-      if band then Turns.join(band, nil, due, id) end
+      if band then Turns.join(band, nil, due, id) end -- nil: a plain job has no fairness key
       add(ALL, 0, id)
       added = added + 1
     end
@@ -81,7 +85,8 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   if added > 0 then notify() end
 end
 
--- The field of a new job that names its request, after the NEW_… fields in `new_jobs.lua`.
+-- A *request* is a list of enqueue calls that is carried out only once; see `rota.model.lasting_keys.RequestCall`. NEW_REQUEST
+-- is the field of a new job that names the job's request. It follows the NEW_… fields in `new_jobs.lua`.
 local NEW_REQUEST = 21
 local requests, changed = {}, {} -- by request key, in the form of `Lasting.request`: all requests, and those to store
 
@@ -92,12 +97,14 @@ local requests, changed = {}, {} -- by request key, in the form of `Lasting.requ
 local function add_call(new)
   local key, digest, first, position, span = unpack(new[NEW_REQUEST])
   if not requests[key] then
+    -- A request is stored as a lasting key with an empty task. A new request expires after `span`, and has no job ids yet.
     local member = Lasting.find('', key)
     requests[key] = member and Lasting.request(member) or {'', key, first, now, now + span, digest, {}}
   end
   local request = requests[key]
   local ids = request[REQUEST_JOBS]
-  -- `first` is the id of the request's first job. A repeat has another first job, or a position that is already filled.
+  -- Add the job only if it is not a repeat. `first` is the id of the first job of this job's request, so it differs from the
+  -- stored id if the whole request is repeated. If only the insert is repeated, the job's position is already filled.
   if request[REQUEST_ID] == first and position == #ids then
     ids[position + 1] = add_one(new) or new[NEW_ID]
     changed[key] = request

@@ -26,6 +26,7 @@ SECONDS_PER_JOB = 0.0005
 _SPOOL_BYTES = 64 * 1024 * 1024
 """Bytes of a large insert that are buffered in memory. Larger inserts are buffered in a temporary file."""
 _ID_TAKEN = msgpack.encode(False)
+"""The reply of a script for a single job if it added nothing: the id is taken, or the job is an item that is already due."""
 
 
 def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
@@ -40,8 +41,8 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
     if second is not None:
         return _insert_many(client, chain([first, second], chunks), now)
     check_repeats(first, {})
-    heads, single, groups = records.encode_jobs(first)
-    reply = client.run("insert", single, groups, now=now, packed=heads)
+    headers, individual_jobs, plain_groups = records.encode_jobs(first)
+    reply = client.run("insert", individual_jobs, plain_groups, now=now, packed=headers)
     match msgpack.decode(reply):
         case [-1, int(number), int(link)]:  # the indexes of a job and of its unknown parent
             raise unknown_parent(first[number].id, first[number].after[link].parent)
@@ -49,7 +50,10 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
 
 
 def _insert_plain(client: Client, job: NewJob, now: Micros | None) -> bool:
-    """Add one job by the cheapest script. Return false if the job needs the general script, or if its id is taken."""
+    """Add one job by a script that is cheaper than the general one: the script for a plain job, or that for a batch's item.
+
+    Return false, and add nothing, if the job needs the general script or if its id is taken.
+    """
     if not records.is_plain(job):
         return _insert_item(client, job, now)
     values = (records.compact_id(job.id), job.task, job.queue, job.priority, job.run_at, job.delay)
@@ -72,26 +76,28 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
     """Insert all chunks or none. Redis cannot roll back, so the ids of all chunks are checked before the first is sent."""
     from tempfile import SpooledTemporaryFile  # slow to import and rarely needed
 
-    ids: list[list[str]] = []
-    sizes: list[int] = []
-    seen: dict[str, int] = {}
-    links = 0
+    ids_by_chunk: list[list[str]] = []
+    call_sizes: list[int] = []  # the bytes of each script call in the spool
+    seen: dict[str, int] = {}  # the fingerprint of each job so far, by id
+    link_count = 0
     with SpooledTemporaryFile(_SPOOL_BYTES) as spool:
         for chunk in chunks:
             _check_parents(client, chunk, seen, now)
             check_repeats(chunk, seen)
-            links += sum(len(job.after) for job in chunk)
-            ids.append([job.id for job in chunk])
-            heads, single, groups = records.encode_jobs(chunk)
+            link_count += sum(len(job.after) for job in chunk)
+            ids_by_chunk.append([job.id for job in chunk])
+            headers, individual_jobs, plain_groups = records.encode_jobs(chunk)
             # An id that is already stored may be a harmless repeat of the same job, or a collision with another job. A dry run
             # raises for a collision.
-            if _any_taken(client, ids[-1]):
+            if _any_taken(client, ids_by_chunk[-1]):
                 dry_run = True
-                _check(client.run("insert", single, groups, dry_run, now=now, packed=heads))
+                _check(client.run("insert", individual_jobs, plain_groups, dry_run, now=now, packed=headers))
             dry_run, parents_checked = False, True
             try:
-                call = client.encode_call("insert", single, groups, dry_run, parents_checked, now=now, packed=heads)
-                sizes.append(spool.write(call))
+                call = client.encode_call(
+                    "insert", individual_jobs, plain_groups, dry_run, parents_checked, now=now, packed=headers
+                )
+                call_sizes.append(spool.write(call))
             except OSError as error:
                 raise StoreError(
                     f"a large batch of jobs cannot be buffered in a temporary file ({error}), so nothing was enqueued: set "
@@ -100,30 +106,32 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
 
         def calls() -> Iterable[bytes]:
             spool.seek(0)
-            return map(spool.read, sizes)
+            return map(spool.read, call_sizes)
 
-        found = transaction(client, "insert", calls, SECONDS_PER_JOB * (len(seen) + links))
-    for reply in found:  # another process may have taken an id since the check
+        replies = transaction(client, "insert", calls, extra_timeout=SECONDS_PER_JOB * (len(seen) + link_count))
+    for reply in replies:  # another process may have taken an id since the check
         _check(reply, f"up to {MAX_PER_SCRIPT} jobs of this batch were not enqueued, and the others were")
-    return [inserted for chunk, reply in zip(ids, found, strict=True) for inserted in _results(chunk, reply)]
+    return [inserted for ids, reply in zip(ids_by_chunk, replies, strict=True) for inserted in _results(ids, reply)]
 
 
 def _check_parents(client: Client, chunk: Sequence[NewJob], seen: Container[str], now: Micros | None) -> None:
     """Raise `JobNotFound` for a parent that is neither stored nor earlier in the insert. `seen` has the earlier chunks' ids."""
-    earlier: set[str] = set()
+    earlier_in_chunk: set[str] = set()
     outside: dict[str, str] = {}  # the parents that must be stored already, each with one of its followers
-    lasting = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]
-    duplicates = keys.held(client, lasting, now) if lasting else ()
+    # A follower whose lasting key is held will not be added, and needs no parents. `key_for` is set for a lasting key.
+    lasting_keys = [(job.task, job.key) for job in chunk if job.after and job.key is not None and job.key_for]
+    held_keys = keys.held(client, lasting_keys, now) if lasting_keys else ()
     for job in chunk:
-        is_duplicate = job.key_for and (job.task, job.key) in duplicates  # it will not be added, and needs no parents
+        is_duplicate = job.key_for and (job.task, job.key) in held_keys
         if not is_duplicate:
             for link in job.after:
-                if link.parent not in earlier and link.parent not in seen:
+                if link.parent not in earlier_in_chunk and link.parent not in seen:
                     outside[link.parent] = job.id
-        earlier.add(job.id)
+        earlier_in_chunk.add(job.id)
     prefix = client.key("job:")
     for batch in batched(outside):
         if client.send(b"EXISTS", *[prefix + records.compact_id(id).encode() for id in batch]) != len(batch):
+            # Find out which parent is missing. If all of them have been stored in the meantime, the error names the first.
             parent = next((id for id in batch if not _any_taken(client, [id])), batch[0])
             raise unknown_parent(outside[parent], parent)
 

@@ -5,19 +5,19 @@
 -- For a single job, the batching in `insert` costs more than the writes, so this script writes directly and builds keys inline.
 -- It checks the transfer lock itself.
 --
--- If the queue is empty and an idle worker has offered to run the job, the script claims the job for that worker and publishes
--- it on the worker's channel. The message is the job in the form of `job_reply`, or [that reply, permits] if the job took a
--- permit.
+-- If the queue is empty and an idle worker has offered to run the job, the script *delivers* the job: it claims the job for
+-- that worker and publishes it on the worker's channel. The message is the job in the form of `job_reply`, or [that reply,
+-- permits] if the job took a permit.
 
 local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
 local header, on_cluster = ARGV[2], ARGV[3]
-local key = base .. ':queued:' .. priority .. ':' .. queue
+local key = base .. ':queued:' .. priority .. ':' .. queue -- the waitlist of this queue and priority
 -- This set exists while fairness keys take turns in the waitlist; see `turns.lua`.
 local fair_set = base .. ':turns:queued:' .. priority .. ':' .. queue
 
--- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist adds 1 to the sum, the idle workers add
--- 2, and the lock and the fair set add 4 each. The lock and the fair set share a weight because both are rare. If either
+-- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist (`key`) adds 1 to the sum, IDLE_WORKERS
+-- adds 2, and the lock and the fair set add 4 each. The lock and the fair set share a weight because both are rare. If either
 -- exists, the lock is read to tell them apart. The lock's field 'words' is its error message.
 local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK,
   fair_set, fair_set, fair_set, fair_set)
@@ -41,9 +41,11 @@ local function deliver()
   local MAX_OFFER_AGE = 10 * 1000000 -- an older offer may be from a hung worker; a healthy one renews it
   local offers, leases, channel_prefix = base .. ':offers', base .. ':leases', base .. ':ring:'
 
-  -- Return whether a limit without a key can spare a permit, and holds no job that must come first. `declared` is the limit's
-  -- size unless LIMITS overrides it, and 'closed' is the end of a cooldown. The bound is the same as for prefetching, because a
-  -- delivered job may not start at once either: a frozen worker would keep the permit until its lease expires.
+  -- Return whether this job may take a permit from the limit `name`, which is a concurrency limit without a key. The limit must
+  -- hold no jobs, because those would come first, and must not be in a cooldown, which ends at 'closed'. `declared` is the
+  -- limit's size unless LIMITS overrides it.
+  -- The job may take only a permit that a prefetched job could take, because a delivered job may not start at once either: a
+  -- frozen worker would keep the permit until its lease expires.
   local function has_free_permit(name, declared)
     local running, held, closed = unpack(call('HMGET', partition_key(name .. '\0'), 'running', 'held', 'closed'))
     local size = tonumber(call('HGET', LIMITS, name)) or declared
@@ -52,8 +54,11 @@ local function deliver()
   end
 
   -- Return whether an offer covers this job, and the job's permits if it needs any. The parameters are the values that
-  -- `make_offer` stores. An offer with `limited` tasks has its queues in `plain_queues`, and any other offer has them in
-  -- `queues`.
+  -- `make_offer` stores:
+  -- - `since` is when the offer was made.
+  -- - `limited` lists the worker's tasks that have limits. The offer covers such a task only if `deliverable` maps the task to
+  --   its limit, as [name, declared size].
+  -- - An offer with `limited` tasks has its queues in `plain_queues`. Any other offer has them in `queues`.
   local function offer_applies(queues, since, plain_queues, limited, deliverable)
     local is_real_clock = not input[1] -- age is meaningless with a simulated clock
     if is_real_clock and now - since > MAX_OFFER_AGE then return false end
@@ -83,7 +88,7 @@ local function deliver()
     return not on_cluster
   end
 
-  local found = call('HRANDFIELD', offers, 8, 'WITHVALUES')
+  local found = call('HRANDFIELD', offers, 8, 'WITHVALUES') -- worker ids, each followed by the worker's packed offer
   for at = 1, #found, 2 do
     local worker = found[at]
     local applies, permits = offer_applies(cmsgpack.unpack(found[at + 1]))
@@ -111,8 +116,8 @@ end
 
 if state == 'scheduled' then
   call('ZADD', base .. ':scheduled', due, id)
-  -- Wake idle workers only if this job is the next to become due. Otherwise they read their timers again when the earlier job
-  -- is due.
+  -- From here on, `any_idle` means that idle workers must be woken. They are woken only if this job is the next to become due.
+  -- If another job is due first, the workers read their timers again at that job's due time.
   any_idle = any_idle and call('ZCOUNT', base .. ':scheduled', now + 1, due) == 1
 else
   local priorities = base .. ':queued:priorities:' .. queue

@@ -31,8 +31,8 @@ def change(
     ordered = _oldest_first(client, ids) if transition is Transition.RETRY else sorted(set(ids), reverse=True)
     for batch in batched(ordered, _STEP):
         compact = [compact_id(id) for id in batch]
-        last = batch[-1] == ordered[-1]
-        reply = client.run("change", transition.value, compact, state_values(only), fresh, last, now=now)
+        is_last_batch = batch[-1] == ordered[-1]  # the last call also settles the links whose parents have ended
+        reply = client.run("change", transition.value, compact, state_values(only), fresh, is_last_batch, now=now)
         changes |= _changes(batch, reply)
     return [changes[id] for id in ids]
 
@@ -55,8 +55,8 @@ def set_arguments(client: Client, id: str, expected: str, args: str) -> bool:
 def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros | None) -> dict[State, int]:
     """The part of `Store.prune` that deletes jobs.
 
-    A busy server takes turns between its clients. To keep up with a worker, one script must therefore delete as many jobs as
-    the worker's script can finish.
+    A busy server runs one script of each client in turn. To keep up with a worker, one prune script must therefore delete as
+    many jobs as one of the worker's scripts can finish.
     """
     deleted = dict.fromkeys(ages, 0)
     left = limit
@@ -82,7 +82,7 @@ def _oldest_first(client: Client, ids: Sequence[str]) -> list[str]:
         return unique
     times: list[Micros] = []
     for batch in batched(map(compact_id, unique)):
-        times += decode_counts(client.run("created", batch))
+        times += decode_counts(client.run("created", batch))  # the decoder takes any list of integers
     return [id for _, id in sorted(zip(times, unique, strict=True))]
 
 

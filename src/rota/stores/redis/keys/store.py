@@ -31,8 +31,8 @@ class RedisKeys(RedisFeature):
 
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
         client = self._ready()
-        keys = [key for _, key in names]
-        return [key for batch in batched(keys) for key in msgpack.decode(client.run("used_keys", batch), type=list[str])]
+        unique_keys = [key for _, key in names]  # the index has no tasks, and the result may include keys of other tasks
+        return [key for batch in batched(unique_keys) for key in msgpack.decode(client.run("used_keys", batch), type=list[str])]
 
     def scheduled_at(self, due: Micros, limit: int) -> list[str]:
         client = self._ready()
@@ -44,7 +44,8 @@ class RedisKeys(RedisFeature):
     def list_keys(self, limit: int, after: KeyName = ("", "")) -> list[LastingKey]:
         client = self._ready()
         after_task, after_key = after
-        # Start after the member of the key `after`, which continues with NUL and so sorts before the byte 1.
+        # A member is a task, NUL, a key, NUL and further fields. This bound has the byte 1 in place of the second NUL, so it
+        # sorts just after the member of the key `after`.
         start = f"[{after_task}\0{after_key}\1".encode()
         found = client.send(b"ZRANGEBYLEX", client.key("lasting_keys"), start, b"+", b"LIMIT", b"0", b"%d" % limit)
         assert isinstance(found, list)
@@ -65,8 +66,8 @@ class RedisKeys(RedisFeature):
 
 def held(client: Client, names: Sequence[KeyName], now: Micros | None) -> set[KeyName]:
     """Return the names, among `names`, of the keys that are stored and have not expired."""
-    at, members = _found(client.run("find_keys", names, now=now))
-    return {key.name for key in map(_key, members) if key.holds_at(at)}
+    store_now, members = _found(client.run("find_keys", names, now=now))
+    return {key.name for key in map(_key, members) if key.holds_at(store_now)}
 
 
 def prune(client: Client, now: Micros | None) -> None:

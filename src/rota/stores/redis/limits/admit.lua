@@ -5,13 +5,15 @@
 -- `rota.rules.limits.admission` defines and explains the rule.
 --
 -- - `ids` are in claim order, as `candidates.lua` returned them. A job that is no longer queued is skipped.
--- - `kinds` has, for each job, an index into `needs`, or 0 if the job has no limits.
--- - An entry of `needs` lists the partitions that one kind of job needs, each as [name, key].
+-- - Jobs that need the same partitions are of one *kind*. `needs` has one entry per kind, which lists the kind's partitions,
+--   each as [limit name, key].
+-- - `kinds` has, for each job, the index of its kind in `needs`, or 0 if the job has no limits.
 -- - `names`, `sizes`, `overrides` and `by_key` are as in `candidates.lua`.
 -- - `slots` is how many jobs to admit, and `immediate` is how many of them start at once. The others are prefetched.
--- - `limit` is the total up to which jobs without limits are prefetched beyond `slots`.
--- - `starts`, if positive, makes jobs under a rate reserve start times. Such jobs are admitted beyond `slots`, up to this
---   total.
+-- - `limit` is the most jobs to claim if the slots are full and the further jobs are under no rate or concurrency limit. Those
+--   further jobs are prefetched.
+-- - If `starts` is positive, each job that is under a rate limit reserves a start time. Such jobs are admitted beyond `slots`,
+--   up to a total of `starts`.
 -- - `costs` has the jobs' costs by position and limit name.
 --
 -- Returns nil if the worker is not registered. Returns false, and changes nothing, if the stored overrides differ from
@@ -33,17 +35,21 @@ local yields_to_held = by_key or next(costs) ~= nil
 if yields_to_held and starts > 0 then
   for _, id in ipairs(ids) do
     local job = load(id)
-    if job and job[PARTITION] then -- this job was requeued, so the claim is the one that held jobs wait for
+    if job and job[PARTITION] then -- a candidate was itself held, so this claim serves the held jobs and need not yield
       yields_to_held = false
       break
     end
   end
 end
 
-local partitions = {} -- cache of the partitions read so far
+local partitions = {} -- the states of the partitions read so far, by `Partitions.name`
 
--- Return a partition's state for this claim. `left` is how many more jobs it admits, and `prefetch_left` is how many of those
--- may be prefetched. Only a rate has a `horizon`, which is the latest start time that this claim may reserve.
+-- Return a partition's state for this claim, which the code calls a `status`. `permit` identifies the partition as [limit name,
+-- key], even for a rate, which gives no permits. `status.partition` identifies it as one string.
+--
+-- `left` is how many more jobs the partition admits, and `prefetch_left` is how many of those may be prefetched. For a rate,
+-- the loop over the candidates sets these two fields for each job. Only a rate has a `horizon`, which is the latest start time
+-- that this claim may reserve.
 --
 -- The claim later sets `taken` if a rate has given out a start, `holding` if the partition has held a job, and `blocked` if a
 -- rate with costs has held a job and therefore admits no further job.
@@ -73,8 +79,8 @@ local function get_partition(permit)
   return status
 end
 
--- Return what the jobs of one kind share: all their `partitions`, the `rates` among those, and their claim `template`. Only
--- concurrency limits give permits.
+-- Given an entry of `needs`, return what the jobs of that kind share: the states of all their `partitions`, the `rates` among
+-- those, and their claim `template`. The template has permits only for the concurrency limits.
 local function kind_of(needed)
   local kind, permits = {partitions = {}, rates = {}}, {}
   for _, permit in ipairs(needed) do
@@ -90,6 +96,7 @@ end
 
 local unlimited = {partitions = {}, rates = {}, template = claim_template(worker)}
 local kind_cache = {}
+-- Return the result of `kind_of` for an entry of `kinds`. Each kind is computed once.
 local function kind(number)
   if number == 0 then return unlimited end
   kind_cache[number] = kind_cache[number] or kind_of(needs[number])
@@ -106,8 +113,8 @@ for number, id in ipairs(ids) do
   end
 end
 
--- Return the first full partition. If no partition is full, return nil and a second value: whether any partition has no permit
--- to spare for prefetching.
+-- Given the states of a job's partitions, return the first that is full. If no partition is full, return nil and a second
+-- value: whether one of the partitions has no permit to spare for prefetching.
 local function first_full(needed)
   local no_prefetch = false
   for _, status in ipairs(needed) do
@@ -174,8 +181,8 @@ end
 
 local diverted, recheck_now = {}, false
 
--- Call this for a job that the partition `held_by` requeued, but that was not admitted to that partition. Other jobs may be
--- held behind the job, so the partition is added to `diverted` for a recheck.
+-- Call this for a job that a partition requeued, but that was not admitted to that partition. `held_by` is that partition as
+-- [limit name, key]. Other jobs may be held behind the job, so the partition is added to `diverted` for a recheck.
 local function divert(held_by)
   local status = get_partition(held_by)
   if status.held > 0 then diverted[status.partition] = held_by end
@@ -183,7 +190,7 @@ end
 
 -- Claim the admitted jobs, and return their replies.
 local function claim()
-  local claimed, moved = {}, {}
+  local claimed, moved = {}, {} -- `moved` counts the claimed plain jobs by `head`, which is their packed task and queue
   for number, candidate in ipairs(admitted) do
     local id, job = candidate.id, candidate.job
     if job[PARTITION] and not has_permit(candidate.needs, job[PARTITION]) then divert(job[PARTITION]) end
@@ -208,7 +215,7 @@ local function claim()
   return claimed
 end
 
--- Move each job in `held` to the partition that was full.
+-- Move each job in `held` to the partition that was full. A candidate's `held_by` is the state of that partition.
 local function hold()
   for _, candidate in ipairs(held) do
     local id, job, by = candidate.id, candidate.job, candidate.held_by
@@ -231,18 +238,21 @@ local function update_partitions()
     local available = Limits.available_at(status.size, status, status.running + status.admitted)
     local recheck_at = status.recheck_at
     local lead = starts > 0 and LEAD or 0
-    -- A claim that reserves start times takes a rate's held jobs LEAD before the next free start time.
+    -- `available` is when the partition has capacity, or nil if a running job must end first. A claim that reserves start times
+    -- takes a rate's held jobs LEAD before the next free start time, so a rate counts as available that much earlier.
     if status.horizon and available - lead > now then
       available = available - lead
-    elseif status.taken and not status.holding then -- more start times are free
+    elseif status.taken and not status.holding then -- this rate gave out a start and held no job, so more starts are free
       available = now
       if recheck_at then
         recheck_at = now
         recheck_now = true
       end
     end
-    -- A diverted partition with capacity is rechecked now. A partition that gains capacity later is rechecked by then. A
-    -- partition that has just held a job is rechecked within RECHECK_INTERVAL in any case.
+    -- The three branches are:
+    -- - A diverted partition that has capacity is rechecked now.
+    -- - A partition that has just held a job is rechecked when it gains capacity, and within RECHECK_INTERVAL at the latest.
+    -- - Any other partition that holds jobs and gains capacity later is rechecked by that time.
     if diverted[name] and available == now then
       recheck_at = now
       recheck_now = true
@@ -258,14 +268,15 @@ local function update_partitions()
   end
 end
 
--- Record, for each band, the fairness key that had the last turn. An admitted job has had a turn in its queued band. A requeued
--- job has also had a turn in the band where it was held, unless the same partition holds it again.
+-- Record, for each band, the fairness key that had the last turn; `turns.lua` describes bands. An admitted job has had a turn
+-- in its queued band. A requeued job has also had a turn in the band where it was held, unless the same partition holds it
+-- again.
 local function record_turns()
   local last = {}
   for number = 1, scanned_count do
     local job, held_by = candidates[number].job, candidates[number].held_by
     local band = Turns.band(job)
-    local released_by = job[PARTITION] and Partitions.name(job[PARTITION])
+    local released_by = job[PARTITION] and Partitions.name(job[PARTITION]) -- the partition that requeued the job
     if not held_by then last[band] = job[FAIR] or '' end
     if released_by and not (held_by and held_by.partition == released_by) then
       local held_band = 'held' .. band:sub(#'queued' + 1) .. '\0' .. released_by -- where the job waited before

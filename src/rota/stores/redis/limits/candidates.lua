@@ -2,6 +2,7 @@
 -- Requeue held jobs that may be able to start, and return the first queued jobs: [now, worker, queues, limit, names, sizes,
 -- overrides, max_passes, slots, boosts, starts, max_bytes, skip_paused, skip_tasks, by_key, by_queue, exact].
 --
+-- - `limit` is the most jobs to return. If `max_bytes` is positive, they also end once their arguments reach that size.
 -- - `names` lists the limits that the worker knows.
 -- - `sizes` maps each of those limits to its size, in the form of `prelude/limits.lua` and with the overrides applied.
 -- - `overrides` has the size overrides that the caller knows, as text by limit name.
@@ -9,6 +10,7 @@
 -- - `slots` is how many jobs the worker can take. Other workers are notified if more jobs are requeued.
 -- - `boosts` has [name, key, factor] for partitions that should requeue more jobs than they have capacity for.
 -- - `starts` is the most start times to reserve.
+-- - `skip_tasks` (`skip` in the code) lists, by queue, the tasks whose jobs this worker steps over; see `skipping.lua`.
 -- - With `by_key`, fairness keys take turns.
 -- - With `by_queue`, each queue supplies `limit` jobs, and the caller chooses between them.
 -- - With `exact`, no job is requeued or returned until all skipped jobs that may affect the order have been stepped over. That
@@ -60,9 +62,11 @@ end
 -- earliest time at which a pause of one of the held tasks ends. A group has a `queue`, the names of its `waitlists`, and
 -- `others`, which are the queue's held tasks outside the group.
 --
--- Normally the tasks of one queue form one group. A task that this worker skips is a group by itself, because perhaps no worker
--- takes its jobs. A paused task is in no group, so its jobs stay held. If the set `only` is given, each queue's group has
--- exactly the held tasks in that set, paused or not.
+-- Normally the tasks of one queue form one group, whose tasks are in the set `served`. There are three exceptions:
+-- - A task that this worker skips is a group by itself. Perhaps no worker takes its jobs, so they must not use up the quota of
+--   the other tasks.
+-- - A paused task is in no group, so its jobs stay held.
+-- - If the set `only` is given, each queue's group has exactly the held tasks in that set, paused or not.
 local function groups_of(partition, only)
   local held_tasks, groups, resumes_at = {}, {}, math.huge
   for _, field in ipairs(call('HKEYS', partition_key(partition))) do
@@ -100,10 +104,12 @@ local function groups_of(partition, only)
   return groups, resumes_at
 end
 
--- Requeue the first `quota` jobs of a group. Returns the number requeued and the number of ids whose job key had been deleted.
+-- Requeue the first `quota` jobs of a group. With `take_turns`, the fairness keys take turns. Returns the number requeued, and
+-- the number of ids whose job's Redis key had been deleted.
 local function requeue_first(partition, group, quota, take_turns)
   local queue = group.queue
   local ids, taken = peek_waitlists('held', group.waitlists, quota)
+  -- A band also has the queue's held tasks outside this group, so `in_turn` must skip those tasks.
   local chosen = take_turns and in_turn(ids, {[queue] = group.others})
   if must_repeat() then return 0, 0 end
   if chosen then
@@ -116,7 +122,8 @@ local function requeue_first(partition, group, quota, take_turns)
     end
     return #chosen, 0
   end
-  -- Without turns the jobs are the first of their waitlists, so one command removes them from each.
+  -- Either no turns are taken, or `in_turn` met a deleted or misplaced job. `ids` are the first jobs of their waitlists, so one
+  -- command removes them from each waitlist.
   for key, taken_count in pairs(taken) do
     call('ZREMRANGEBYRANK', key, 0, taken_count - 1)
     local task = waitlists[key].name:sub(#queue + 2, -#partition - 2) -- the name is queue, task and partition, joined by NUL
@@ -156,14 +163,15 @@ local function requeue_held(partition, group, quota, take_turns)
 end
 
 -- Requeue the jobs that a partition may have capacity for. Returns the time of its next recheck and the time at which it has
--- capacity. If this worker knows the tasks but not the limit, the limit no longer applies and its jobs are requeued.
+-- capacity. If this worker does not know the partition's limit (`size` is nil), the limit no longer applies to the worker's
+-- tasks, and their held jobs are requeued.
 local function recheck(partition)
   local status = Partitions.read(partition)
   if status.held == 0 then mark_damaged() end -- a partition with no held jobs is never due
   local size = Limits.size_of(status, sizes)
   local available = Limits.available_at(size, status, status.running)
   local recheck_at = now + RECHECK_INTERVAL
-  -- For a rate, this becomes the number of held jobs that could start within the claim's horizon.
+  -- Only a rate uses `free_starts`. The block below sets it to the number of held jobs that could start within the horizon.
   local free_starts = 1
   if size and not size[CONCURRENCY] then
     local reserves = starts > 0
@@ -176,7 +184,7 @@ local function recheck(partition)
     if free_starts > 0 then
       available = now
     elseif reserves then
-      available = available - LEAD
+      available = available - LEAD -- a claim that reserves start times takes held jobs this long before their start
     end
     -- `wanted` is the number of units that a held job waits for. Clearing it loses nothing: if that job still waits,
     -- `admit.lua` holds the job and sets `wanted` again.
@@ -199,6 +207,7 @@ local function recheck(partition)
   local groups, resumes_at = groups_of(partition, tasks)
   recheck_at = math.min(recheck_at, resumes_at)
   for _, group in ipairs(groups) do
+    -- Fairness keys take turns only under a limit that the worker knows.
     if requeue_held(partition, group, quota, by_key and size) or must_repeat() then recheck_at = now end
   end
   return recheck_at, available
@@ -224,10 +233,11 @@ local function recheck_partitions(partitions)
 end
 
 if call('HEXISTS', WORKERS, worker) == 0 then return done(pack(nil)) end
-local present = Limits.changed_overrides(overrides)
+local present = Limits.changed_overrides(overrides) -- the stored overrides, if they differ
 if present then return done(record(present, nil)) end
 
--- A free permit may be waiting for a requeued job that this worker has begun to skip.
+-- A partition may have requeued a job to use a free permit, and this worker may now skip that job's task. Whenever the skipped
+-- tasks change, all partitions are therefore rechecked, so that other held jobs can use such permits.
 if #queues > 0 and Skipping.record_tasks(worker, skip) then Partitions.recheck_all() end
 
 local partitions = Limits.due_partitions(names, worker, MAX_PARTITIONS)
@@ -254,8 +264,8 @@ if (#partitions > 0 and passes < max_passes) or limit == 0 or must_repeat() then
   return done(build_reply(#partitions > 0, {}))
 end
 
--- Return the first `quota` queued jobs, up to `max_bytes` of arguments. An id whose job key was deleted is removed from its
--- waitlist, and the second result is whether there was such an id.
+-- Return the first `quota` queued jobs, up to `max_bytes` of arguments. If a job's Redis key was deleted, its id is removed
+-- from its waitlist. The second result is whether there was such an id.
 local function first_queued(queues, quota)
   local jobs, missing, bytes = {}, false, 0
   local ids, taken, keys

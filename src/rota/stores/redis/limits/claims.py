@@ -57,7 +57,10 @@ class Candidates(Struct, array_like=True, frozen=True):
     next_in: Micros | None
     """0 if partitions are still due for a recheck. Otherwise the time until a partition has capacity, if `jobs` is empty."""
     due: bool
-    """Whether the due partitions must be rechecked before candidates are returned."""
+    """Whether the script returned no jobs while partitions are still due, so that the caller can recheck those first.
+
+    Once the recheck passes are used up, the script returns jobs anyway. `due` is then false, although `next_in` may be 0.
+    """
     jobs: list[Found]
     """The jobs in claim order. If queues have weights, the jobs are listed queue by queue, each queue in claim order."""
     unfinished: bool
@@ -84,6 +87,7 @@ class Admission(Struct, array_like=True, frozen=True):
     """The reserved start time of each claimed job, or `False`."""
     now: Micros
     key_sizes: list[KeySize]
+    """The sizes that were set for the keys of the partitions involved. Empty unless the claim reserves start times."""
 
 
 class LimitSnapshot(NamedTuple):
@@ -102,8 +106,9 @@ class Bounds(NamedTuple):
     """How many more jobs a claim may take."""
 
     left: int
+    """The total, with or without limits."""
     slots: int
-    """How many of the `left` jobs may be jobs with limits."""
+    """How many of those jobs may be jobs with limits."""
     at_once: int
     """How many of the jobs with limits can start immediately."""
     starts: int
@@ -182,7 +187,7 @@ class Admitter:
     def _step(
         self, request: ClaimRequest, limits: Limits, snapshot: LimitSnapshot, claims: _ClaimProgress, now: Micros | None
     ) -> bool:
-        """Claim more jobs and return whether another step is needed."""
+        """Claim more jobs, add them to the progress in `claims`, and return whether another step is needed."""
         bounds = claims.bounds(request)
         batch = claims.batch(bounds, request.held_per_job) if request.queues else 0
         reply = self._find_candidates(request, snapshot, batch, claims, now)
@@ -216,11 +221,12 @@ class Admitter:
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
         admitted = len(decided.claimed)
-        full = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
+        has_enough = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
+        # A reply shorter than `batch` has all queued jobs, unless it ended among skipped jobs or at `max_bytes`.
         all_seen = len(found.jobs) < batch and not found.unfinished and not request.may_be_cut(job.args for job in found.jobs)
         stopped_early = decided.examined < decided.still_queued
         must_recheck = bool(decided.diverted) and claims.may_recheck
-        if (full or stopped_early or all_seen) and not must_recheck:
+        if (has_enough or stopped_early or all_seen) and not must_recheck:
             return claims.stop(claims.next_in)
         # Continue, unless the arguments of the claimed jobs may have reached `max_bytes`.
         return not request.may_be_cut(job.args for job in claims.jobs)
@@ -247,7 +253,8 @@ class Admitter:
             request.skip_tasks or None,
             _by_key(request),
             bool(request.rotation and request.rotation.weights),
-            # `exact`: once half of the steps have only stepped over skipped jobs, jobs start out of turn to end the search.
+            # `exact`: keep the exact order of turns until half of the steps have only stepped over skipped jobs. After that,
+            # jobs may start out of turn, to end the search.
             claims.unfinished < MAX_STEPS // 2,
         )
         return _candidates(self._client.run("candidates", *arguments, now=now))
@@ -299,7 +306,7 @@ class _ClaimProgress:
     limited: bool = False
     """Whether any job was subject to a limit."""
     reserved: bool = False
-    """Whether the claim stopped at a job that may not be prefetched."""
+    """Whether the claim stopped at a job that may not be prefetched. See `AdmissionResult.reserved`; unrelated to `starts`."""
     other_queues: bool = False
     """Whether jobs of other queues were requeued."""
     boosts: dict[Partition, int] = field(default_factory=dict)
@@ -319,6 +326,7 @@ class _ClaimProgress:
         so_far = len(self.jobs)
         slots = max(0, min(request.slots, request.limit) - so_far)
         at_once = slots if request.at_once is None else max(0, request.at_once - so_far)
+        # 0 would turn reservations off, so `starts` is at least 1 while a slot is free.
         starts = max(1, request.starts - so_far) if request.starts and slots else 0
         return Bounds(request.limit - so_far, slots, at_once, starts)
 
@@ -328,8 +336,8 @@ class _ClaimProgress:
         That is normally enough to fill the slots. Once the claim has met a limit and still has free slots, it fetches a whole
         `CANDIDATE_BATCH`. If no slot is free, it fetches as many jobs as it may still prefetch.
         """
-        first = first_batch(bounds.slots, bounds.starts, held_per_job) or bounds.left
-        return min(CANDIDATE_BATCH if self.limited and bounds.slots else first, MAX_PER_SCRIPT)
+        usual_size = first_batch(bounds.slots, bounds.starts, held_per_job) or bounds.left  # `first_batch` is 0 without slots
+        return min(CANDIDATE_BATCH if self.limited and bounds.slots else usual_size, MAX_PER_SCRIPT)
 
     def add(
         self, decided: Admission, needs: Mapping[str, tuple[Partition, ...]], sizes: Mapping[str, Size], bounds: Bounds
@@ -349,7 +357,9 @@ class _ClaimProgress:
             self.starts = _reservation(starts, decided.now, sizes, decided.key_sizes)
         self.held += decided.held
         self.limited |= decided.held > 0
-        self.reserved |= decided.examined < decided.still_queued and len(decided.claimed) < bounds.slots
+        # If the script stopped early although slots were free, it met a job that may not be prefetched.
+        stopped_early = decided.examined < decided.still_queued
+        self.reserved |= stopped_early and len(decided.claimed) < bounds.slots
         self.next_in = decided.next_in
         for name, key in decided.diverted:
             partition = Partition(name, key)
@@ -367,8 +377,8 @@ class _ClaimProgress:
 
 
 def _reservation(starts: Mapping[str, Micros], at: Micros, sizes: Mapping[str, Size], key_sizes: Iterable[KeySize]) -> Reserved:
-    own = {Partition(each.name, each.key): read_size(each.size) for each in key_sizes if each.size}
-    return Reserved(starts, at, intervals(sizes), key_intervals(sizes, own))
+    size_by_partition = {Partition(each.name, each.key): read_size(each.size) for each in key_sizes if each.size}
+    return Reserved(starts, at, intervals(sizes), key_intervals(sizes, size_by_partition))
 
 
 def _in_claim_order(request: ClaimRequest, jobs: list[Found], batch: int) -> list[Found]:
@@ -393,16 +403,16 @@ def _encode_size(size: Size) -> tuple[int | None, ...]:
 def _needs(limits: Limits, sizes: Mapping[str, Size], jobs: Iterable[Found]) -> _Needs:
     """Return the partitions that each job needs, among the limits that the worker knows, and the jobs' costs."""
     needs, costs = {}, {}
-    costly = has_costs(sizes)
+    any_limit_has_costs = has_costs(sizes)
     for job in jobs:
         id = records.canonical_id(job.id)
         partitions = limits.instances(id, job.task, job.args)
-        if costly and partitions:
-            if (own := limits.costs(id, job.task, job.args)) is None:
+        if any_limit_has_costs and partitions:
+            if (job_costs := limits.costs(id, job.task, job.args)) is None:
                 # The job's costs are invalid, and such a job needs no partition.
                 partitions = ()
             else:
-                costs[job.id] = own
+                costs[job.id] = job_costs
         needs[job.id] = tuple(partition for partition in partitions if partition.limit in sizes)
     return _Needs(needs, costs)
 

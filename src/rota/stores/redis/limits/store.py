@@ -109,28 +109,32 @@ class RedisLimits(RedisFeature):
         return [records.canonical_id(id) for id in decode_strings(self._ready().run("held_jobs", name, key, limit))]
 
     def backlogs(self, queue: str, limit: int) -> list[Backlog]:
-        """Reads in pages, so the counts are not a snapshot."""
+        """Reads in pages, so the counts are not a snapshot.
+
+        A fairness key's jobs are counted in each of the queue's bands, and the counts are summed. `_bands` describes a band.
+        """
         client = self._ready()
         totals: dict[str, Backlog] = {}
-        bands, after = _bands(client, queue), ""
+        bands, after_key = _bands(client, queue), ""
         while bands:
-            complete, found, ends_band = _counted(client.run("backlogs", bands[:MAX_PER_SCRIPT], after, MAX_PER_SCRIPT))
-            for key, jobs, oldest in found:
+            reply = client.run("backlogs", bands[:MAX_PER_SCRIPT], after_key, MAX_PER_SCRIPT)
+            completed_band_count, key_counts, ended_at_band_end = _counted(reply)
+            for key, jobs, oldest in key_counts:
                 before = totals.get(key, Backlog(key, 0, oldest))
                 totals[key] = Backlog(key, before.jobs + jobs, min(before.oldest, oldest))
             # Continue in the first band that is not completely counted, after the last key that was counted in it.
-            bands = bands[complete:]
-            if ends_band:
-                after = ""
+            bands = bands[completed_band_count:]
+            if ended_at_band_end:
+                after_key = ""
             else:
-                after, _, _ = found[-1]
+                after_key, _, _ = key_counts[-1]
         return sorted(totals.values(), key=lambda backlog: (-backlog.jobs, backlog.key))[:limit]
 
     def dump_rooms(self, after: LimitState | None, limit: int) -> list[LimitState]:
         client = self._ready()
         rows: list[LimitState] = []
         start = None if after is None else f"{after.name}\0{after.key}"
-        # Only partitions with a last start or a cooldown are exported. The counts follow from the jobs.
+        # A partition is exported only if it records a start time or a cooldown. Its job counts follow from the jobs.
         for partition, _, _, started_at, keep_until, closed_until, used, _ in _scan(client, start):
             if len(rows) == limit:
                 break
@@ -178,11 +182,13 @@ def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitStat
 def _bands(client: Client, queue: str) -> list[str]:
     """Return the names of a queue's bands, in the form of `prelude/turns.lua`.
 
-    A queued band has the name of its waitlist's key. For a held band, the task is removed from the waitlist's key.
+    A *band* is the queued jobs of one queue and priority, or the jobs of one queue and priority that one partition holds.
+    A queued band is named like the key of its waitlist: "queued:priority:queue". The key of a held waitlist is
+    "held:priority:queue", the task and the partition, joined by NUL. A held band has that name without the task.
     """
     bands = {key for _, key in stats.waitlists(client, "queued", [queue])}
     held = [name for name in stats.names(client, "held") if name.startswith(f"{queue}\0")]
     for _, key in stats.waitlists(client, "held", held):
-        start, _, partition = key.split("\0", 2)  # the task is between them
-        bands.add(f"{start}\0{partition}")
+        before_task, _, partition = key.split("\0", 2)
+        bands.add(f"{before_task}\0{partition}")
     return sorted(bands)

@@ -30,7 +30,10 @@ else:
     explained_waits = LazyModule("rota.rules.explain.waits")
 
 _MAX_EXAMINED = 10 * MAX_PER_SCRIPT
-"""`signal_waits` examines this many scheduled jobs with a due time, and as many without, or `limit` of each if that is more."""
+"""The number of scheduled jobs with a due time that `signal_waits` examines. It examines as many jobs that are due `NEVER`.
+
+A larger `limit` takes the place of this number.
+"""
 _delivery = msgpack.Decoder(tuple[Posted, str | None]).decode
 _first_links = msgpack.Decoder(list[tuple[str, int, State, str | None, Micros | None]]).decode
 _posted = msgpack.Decoder(tuple[Posted | None, State | None]).decode
@@ -49,7 +52,8 @@ class RedisMessages(RedisFeature):
     def signal_waits(self, limit: int) -> list[SignalWait]:
         """Return the waits for a signal, oldest first.
 
-        Release 0.5.0 does not add its waits to the index of listeners, so this also examines the first scheduled jobs.
+        This examines the first scheduled jobs, because release 0.5.0 does not add its waits to the index of listeners. If there
+        are more scheduled jobs, it also examines jobs from that index, and the result is `Partial`.
         """
         client = self._ready()
         if _waits(client.run("signal_waits", [])) is None:  # no job of this store has ever waited for a signal
@@ -123,15 +127,15 @@ def _listener_ids(client: Client, most: int) -> list[str]:
 def _scheduled_ids(client: Client, most: int) -> tuple[list[str], bool]:
     """Return the ids of scheduled jobs, and whether these are all the scheduled jobs.
 
-    A first round reads about `most` jobs that are due first. A second round reads about as many of the jobs that are due
-    `NEVER`.
+    A first round reads about `most` jobs, in the order of their due times. A second round reads about as many of the jobs that
+    are due `NEVER`, which sort last.
     """
     ids: list[str] = []
     score, last = None, None  # the position after which the next page starts
     complete = True
     for bound in (most, 2 * most):
         if score is not None and float(score) < NEVER:
-            # The first round ended among the jobs with a due time, so skip the rest of those.
+            # This is the second round, and the first ended among the jobs with a due time. Skip the rest of those jobs.
             score, last = str(NEVER), ""  # no job has this id, so the page starts at the score
             complete = False
         while len(ids) < bound:

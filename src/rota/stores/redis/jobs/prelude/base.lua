@@ -22,15 +22,15 @@ end
 
 local TRANSFER_LOCK = base .. ':seal'
 
--- A transfer lock rejects the script, unless the script has the flag `read-only` or `skips-transfer-lock`. The lock's field
--- 'words' is the error message. The loader adds this block and the next according to the flags, although no script uses their
--- names.
+-- The transfer lock makes a store read-only during `rota move`. While the lock exists, this block rejects the script, unless
+-- the script has the flag `read-only` or `skips-transfer-lock`. The lock's field 'words' is the error message. The loader adds
+-- this block and the next according to the flags, although no script uses their names.
 local lock_error = call('HGET', TRANSFER_LOCK, 'words')
 if lock_error then return redis.error_reply(lock_error) end
 
 -- At its memory limit, the server rejects writes that use memory, unless the script has already written something. Deleting a
--- key that does not exist counts as such a first write. It lets workers renew leases and finish jobs at the limit, and lets
--- jobs be deleted. A script with the flag `allocates-memory` does not get this block, and is rejected.
+-- key that does not exist counts as such a first write. This block therefore lets workers renew leases and finish jobs at the
+-- limit, and lets jobs be deleted. A script with the flag `allocates-memory` does not get this block, and is rejected.
 local oom_bypass = call('DEL', base .. ':nothing')
 
 -- The same empty write as a function. A script with the flag `allocates-memory` calls it when it must not be rejected.
@@ -40,13 +40,16 @@ local function bypass_memory_limit() call('DEL', base .. ':nothing') end
 -- A script preserves any further fields that a later release has added. `true` in a text field means that the text is longer
 -- than MAX_INLINE and stored out of line, under `texts_key`, so that state changes need not copy it.
 --
--- PLAIN marks a waiting job with no unique key, partition, out-of-line text or field after EXACT. The usual transitions of a
--- plain job are appended after the array, which is not decoded. `load` merges the appended values into the job. The forms are:
+-- PLAIN marks a waiting job with no unique key, partition or out-of-line text. Most fields after EXACT also rule it out, but
+-- LOSSES and SPARED do not; `runs_plain` in `jobs.lua` has the test. A job with FAIR or BATCH is not plain while it waits, but
+-- may become plain when it is claimed.
+--
+-- The usual transitions of a plain job are appended after the array, which is not decoded. `load` merges the appended values
+-- into the job. The forms are:
 -- - running: the array, CLAIM, WORKER, CLAIMED
--- - running with permits: the array, CLAIM, WORKER, CLAIMED, three nils, PERMITS, and the length in bytes of everything from
---   WORKER on, encoded with PERMITS_MARK
 -- - succeeded: the array, CLAIM, WORKER, CLAIMED, FINISHED, TOOK, RESULT
--- A job with FAIR or BATCH may become plain when it is claimed. A plain job may also have LOSSES and SPARED.
+-- - running with permits: the array, CLAIM, WORKER, CLAIMED, three nils in place of FINISHED, TOOK and RESULT, then PERMITS and
+--   a length. The length counts the bytes of everything from WORKER on, and is encoded with PERMITS_MARK.
 --
 -- Most fields are those of `JobRow`. These are the less obvious ones:
 -- - CLAIM is the number of claims so far, and EXCUSED is how many of them used no attempt. CLAIM - EXCUSED is the attempts
@@ -54,11 +57,12 @@ local function bypass_memory_limit() call('DEL', base .. ':nothing') end
 -- - KEY_WAITING means that the unique key is released at the first claim.
 -- - LOOKS is how many times in a row a worker released the job because it did not know the task or its version.
 -- - EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now.
--- - WAITS is the number of links that the job still waits for, and NOT_BEFORE is its own due time meanwhile.
--- - LINKED means that the job may have links; see `links.lua`.
+-- - LINKED means that the job may have *links*, such as those to its parents and steps; see `links.lua`.
+-- - WAITS is the number of links that the job still waits for, and NOT_BEFORE is the job's own due time meanwhile.
 -- - START_CLAIM is the claim under which a start was recorded.
 -- - HALT means that the job's failure halts its sequence.
--- - LISTENING means that a signal or a child can end the job's wait early. WOKEN means that one came while the job was running.
+-- - LISTENING means that a signal or the end of a child can end the job's wait early. WOKEN means that such an event happened
+--   while the job was running.
 -- - FAIR is the fairness key, and BATCH is the group of items that the job's context names.
 -- - LOSSES counts the attempts that were lost with their worker. SPARED is `Claimed.spared`.
 -- - TASK_VERSION is the version that the job began with.
@@ -72,8 +76,9 @@ local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
 local DEBOUNCE_KEY, SUPERSEDED_BY, OUTDATED = 45, 46, 47
 
--- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim. The causes are not
--- in the attempts' records, because release 0.2.0 rejects a longer record. That release does delete the texts with the job.
+-- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim number. The causes
+-- are not in the attempts' records, because release 0.2.0 rejects a longer record. That release deletes all out-of-line texts
+-- with the job, so it leaves no causes behind.
 local CAUSES = 'causes'
 
 -- The length in bytes up to which a text is stored in the job's array.
@@ -134,14 +139,14 @@ local function texts_key(id) return base .. ':texts:' .. id end
 
 local function attempts_key(id) return base .. ':attempts:' .. id end
 
--- A hash of a job's logs by claim, each [claim, attempt, data].
+-- A hash of a job's logs by claim number, each [claim, attempt, data].
 local function logs_key(id) return base .. ':logs:' .. id end
 
 -- The set of jobs that have logs. Earlier releases delete a job without its logs, and `sweep_logs` finds such logs through this
 -- set.
 local LOGGED = base .. ':logged'
 
--- The waiting items of a batch's group that have used this many attempts, by due time.
+-- A sorted set, by due time, of those waiting items of a batch's group that have used exactly `attempts` attempts.
 local function items_key(group, attempts) return base .. ':items:' .. group .. ':' .. attempts end
 
 -- A hash whose fields are the ids of the scheduled jobs with LISTENING. Release 0.5.0 neither adds nor removes these fields.
@@ -180,6 +185,7 @@ local DAMAGE = base .. ':damage'
 
 local function mark_damaged() call('HSET', DAMAGE, 'since', now) end
 
+-- The scheduled jobs, by due time.
 local SCHEDULED = base .. ':scheduled'
 
 -- The waiting jobs that have an expiry time, by that time.
@@ -191,9 +197,11 @@ local WAKEUP_CHANNEL = base .. ':ring'
 
 local PUBLISH = ARGV[3] and 'SPUBLISH' or 'PUBLISH'
 
+-- The workers, by the time at which their leases expire.
 local LEASES = base .. ':leases'
 
--- Imported workers are not registered here, but own running jobs that were imported from another store.
+-- WORKERS is a hash of the registered workers. IMPORTED_WORKERS is a set of workers that are not registered in this store, but
+-- own running jobs that were imported from another store.
 local WORKERS, IMPORTED_WORKERS = base .. ':workers', base .. ':strangers'
 
 -- The layout version that each worker supports. Layout 1 workers have no entry.
@@ -202,6 +210,7 @@ local WORKER_VERSIONS = base .. ':worker_versions'
 -- Idle workers that offer to run the next inserted job, with the queues that they serve.
 local OFFERS = base .. ':offers'
 
+-- The store's layout version, its pauses and the declarations of its tasks. `gates.lua` has more about VERSION and TASKS.
 local VERSION, PAUSES, TASKS = base .. ':version', base .. ':pauses', base .. ':tasks'
 
 -- The keys of limits, which `partitions.lua` describes.

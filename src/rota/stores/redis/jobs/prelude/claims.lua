@@ -18,11 +18,14 @@ local function unpaused(queues)
 end
 
 -- Record a worker's offer to run the next job inserted into one of these queues. The offer lasts until a job is delivered, the
--- worker withdraws the offer or a queue is paused, and for a few seconds at most. The offer leaves out the `limited` tasks,
--- except as `PlainOnly.deliverable` allows.
--- Producers of earlier releases read only the first values of an offer. Some producers read only the first list of queues, and
--- others read everything except `deliverable`. An offer with `limited` tasks therefore leaves the first list empty and has its
--- queues in a second list. A producer that reads only the first list then delivers nothing.
+-- worker withdraws the offer or a queue is paused, and for a few seconds at most.
+-- `limited` lists the tasks that have limits. The offer covers such a task only if it is in `deliverable`; see
+-- `PlainOnly.deliverable`.
+--
+-- An offer is stored as two packed values: the queues and the time. An offer with `limited` tasks has five: an empty list, the
+-- time, the queues, `limited` and `deliverable`. That form suits producers of earlier releases, which read only the first
+-- values of an offer. Some producers read everything except `deliverable`. Others read only the first list of queues, and
+-- deliver nothing because it is empty.
 local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end
@@ -34,7 +37,8 @@ local function make_offer(worker, queues, skip_paused, limited, deliverable)
 end
 
 -- Return the data shared by all jobs that a worker claims with these permits, or with none. Its `tail` is what a claim appends
--- to a plain job after the claim number; `base.lua` describes the format.
+-- to a plain job after the claim number; `base.lua` describes the format. A template with `permits` also has a `total`, in
+-- which the caller counts the plain jobs that it claims with the template.
 local function claim_template(worker, permits)
   if not permits or #permits == 0 then return {tail = pack(worker, now)} end
   local tail = pack(worker, now) .. NIL:rep(3) .. pack(permits) .. PERMITS_MARK
@@ -49,23 +53,24 @@ local function has_permit(permits, partition)
   end
 end
 
--- Claim a plain job that has been removed from its waitlist and had `claims` earlier claims. Returns the job's reply, which
--- contains the job as it was before the claim.
+-- Claim a plain job that has been removed from its waitlist and had `claims` earlier claims. `running` is the worker's
+-- `running_key`. Returns the job's reply, which contains the job as it was before the claim.
 local function claim_plain(running, id, packed, claims, template)
-  local updated = packed .. string.char(claims + 1) .. template.tail
+  local updated = packed .. string.char(claims + 1) .. template.tail -- the claim number is packed as one byte
   job_cache[id], unsaved[id] = updated, updated
   add_running(running, id, updated)
   return REPLY_HEAD .. id .. NIL .. packed
 end
 
--- Claim a job that is in no index and no counter, and return its reply. A reserved `start` is recorded as the time of the claim.
+-- Claim a job that is in no index and no counter, and return its reply. `start` is the start time that the job has reserved
+-- under a rate limit, if any. That time is recorded as the time of the claim.
 local function claim_unindexed(worker, id, job, template, start)
   job[PARTITION] = nil
   -- The fairness key and the batch no longer matter once the job runs, so the job may take the cheaper plain form.
   if (job[FAIR] or job[BATCH]) and not (start or template.permits) and runs_plain(job) then
     job[PLAIN] = true
     local packed = pack_job(job)
-    if plain_header(packed) then
+    if plain_header(packed) then -- nil if the job has very long names or very many claims
       count_many(job[QUEUE], job[TASK], 'running', 1)
       return claim_plain(running_key(worker), id, packed, job[CLAIM], template)
     end
@@ -80,7 +85,7 @@ local function claim_unindexed(worker, id, job, template, start)
   return job_reply(id, job, save(id, job))
 end
 
--- Claim a job that is not plain and has been removed from its waitlist.
+-- Claim a job that has been removed from its waitlist, and return its reply. Unlike `claim_plain`, this works for any job.
 local function claim_job(worker, id, job, template, start)
   count(job, -1)
   Turns.leave(id, job)

@@ -18,7 +18,8 @@ local function load(id)
     last, values_at = kind - 0x90, 2
   end
   local job = {cmsgpack.unpack(packed:sub(values_at))}
-  -- Read the values that were appended to a plain job, if any; `base.lua` lists the forms. The longest form has eight values.
+  -- Read the values that were appended to a plain job, if any; `base.lua` lists the forms. The longest form appends eight
+  -- values. Its eighth value is a length, which is not needed here.
   local claim, worker, claimed, finished, took, result, permits = unpack(job, last + 1, last + 7)
   if claim then
     for appended = last + 1, last + 8 do job[appended] = nil end
@@ -50,7 +51,8 @@ local function pack_job(job)
   return array(last) .. pack(unpack(job, 1, last))
 end
 
--- Buffer a job for writing and return its packed form. Change indexed fields only through the functions below.
+-- Buffer a job for writing and return its packed form. This updates no index of waiting or finished jobs, so change an indexed
+-- field only between `unindex_job` and `index_job`.
 local function save(id, job)
   local state = job[STATE]
   job[PLAIN] = (state == 'queued' or state == 'scheduled') and not (job[FAIR] or job[BATCH]) and runs_plain(job)
@@ -61,8 +63,9 @@ local function save(id, job)
   return packed
 end
 
--- For a plain job, return its packed task and queue and its number of claims; else nil. This reads the MessagePack bytes of the
--- first five fields, to avoid decoding the job.
+-- For a plain job, return two values: the packed bytes of its TASK and QUEUE as one string, and its number of claims. Return
+-- nil for any other job, and for a plain job whose names or claim counts are too large for the short encodings below. This
+-- reads the MessagePack bytes of the first five fields, to avoid decoding the job.
 local function plain_header(packed)
   local from = packed:byte() < 0xa0 and 2 or 4 -- after the array's header, which has one byte or three
   local at = from
@@ -169,8 +172,8 @@ end
 local COMPARED_IDS = 100
 
 -- Return the id of the newest job with this job's debounce key, which may be `id` itself. Ids come from the senders' clocks, so
--- the highest id need not be the newest. This therefore compares the creation times of the COMPARED_IDS highest ids and of all
--- jobs in the key's set.
+-- the highest id need not be the newest. This function therefore compares creation times. Among the jobs with the key, it
+-- examines the COMPARED_IDS jobs with the highest ids, and all jobs in `Debounce.set_key`.
 function Debounce.newest(id, job)
   local task, key = job[TASK], job[DEBOUNCE_KEY]
   local prefix = key_member(key, '')
@@ -205,8 +208,9 @@ function Debounce.outdate_earlier(id, job)
   end
 end
 
--- Remove a job from its state index; `index_job` adds it to the index of its new state. Between the two calls its state, due
--- time, priority, queue, worker, version and partition may change. Save the job afterwards.
+-- Remove a job from the counters and from the indexes of its state, and release the permits of a running job. `index_job` adds
+-- the job to the indexes of its new state. Between the two calls its state, due time, priority, queue, worker, version and
+-- partition may change. Save the job afterwards.
 local function unindex_job(id, job)
   -- A flush applies removals before additions, so a buffered addition of this job must be written first.
   if indexed[id] then flush() end
@@ -260,11 +264,11 @@ local function index_job(id, job)
     add(SCHEDULED, job[DUE], id)
     if job[LISTENING] then index_listener(id) end
     -- Wake idle workers if this job is the next to become due. If another job is due first, the workers read their timers again
-    -- at that job's due time. A job that expires or is due NEVER always wakes the workers.
+    -- at that job's due time. A job that has an expiry time or is due NEVER always wakes the workers.
     if not should_notify and (job[EXPIRES] or job[DUE] >= NEVER or call('ZCOUNT', SCHEDULED, now + 1, job[DUE]) == 0) then
       notify()
     end
-    job[PARTITION] = nil
+    job[PARTITION] = nil -- a scheduled job forgets the partition that held it
   elseif state == 'held' then
     waitlist_add('held', held_waitlist(job), job[PRIORITY], job[DUE], id)
     Partitions.count_held(Partitions.name(job[PARTITION]), job[QUEUE], job[TASK], 1)
@@ -311,8 +315,9 @@ local function drop_key(id, job)
   end
 end
 
--- Delete an unindexed job with its texts, attempts, logs and links. If the job is unfinished, its followers see it end with
--- `outcome`, or as cancelled if `outcome` is nil.
+-- Delete an unindexed job with its texts, attempts, logs and links. Pass `outcome`, `result` and `reason` for a job that is
+-- deleted as its attempt ends: its followers then see it end with that outcome. Without `outcome`, the followers see an
+-- unfinished job as cancelled, and a finished job in its final state.
 local function delete_job(id, job, outcome, result, reason)
   if not FINAL[job[STATE]] then
     local end_reason = outcome and reason or 'deleted'
@@ -339,7 +344,7 @@ local function delete_job(id, job, outcome, result, reason)
   if deleted > 1 then call('SREM', LOGGED, id) end -- more than the job's own key existed, so it may have had logs
 end
 
--- Clean up an id whose job key was deleted, and mark the store for repair.
+-- Clean up after a job whose Redis key (`job_key`) was deleted, and mark the store for repair.
 local function drop_missing(id)
   remove(ALL, id)
   call('DEL', texts_key(id), attempts_key(id))
@@ -425,7 +430,8 @@ end
 
 -- Requeue a running job and save it. `wait` decides when the job is due:
 -- - nil: the job keeps its position in the queue.
--- - -1: the wait has no end time. The job waits until its links are counted or, if it `listens`, until it is woken.
+-- - -1: the wait has no end time. The job waits until the jobs that its links lead to have ended or, if it `listens`, until it
+--   is woken.
 -- - Any other value: the job is due after that duration.
 local function requeue(id, job, reason, wait, listens)
   unindex_job(id, job)

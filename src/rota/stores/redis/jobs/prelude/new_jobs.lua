@@ -1,5 +1,6 @@
 -- Adding new jobs, and debouncing them.
 
+-- The layout version that a store requires once it has a job with an expiry time; see `gates.lua`.
 local EXPIRY_VERSION = 2
 
 -- Fields of a new job as `records.encode_job` returns it.
@@ -15,18 +16,26 @@ local function new_job_collides(new)
 end
 
 -- Debounce: overwrite the waiting job `id`, which holds the key, with the job `new`, and return `id`. If the holder is running
--- or may have steps, it gives up its key instead, and the result is nil. `replaced` lists the numbers of the fields to copy
--- from `new`. The due time follows the rule in `rota.rules.keys.debounce`.
+-- or may have steps, it gives up its key instead, and the result is nil. The due time follows the rule in
+-- `rota.rules.keys.debounce`.
+-- - `new` has the fields of a stored job, as `add_one` builds them, and not the NEW_… fields. Its texts are `args` and
+--   `context`.
+-- - `replaced` lists the numbers of the fields to copy from `new`.
+-- - `expires` is how long after its due time the job expires.
+-- - `max_delay` is how long after its creation the holder is due at the latest.
 local function replace_holder(id, new, replaced, args, context, expires, max_delay)
   local job = load(id)
   job[KEY_WAITING] = true
+  -- A job may have steps if it has been claimed before and has links or a sequence.
   if job[STATE] == 'running' or (job[CLAIM] > 0 and (job[LINKED] or job[SEQUENCE])) then
     drop_key(id, job)
     save(id, job)
     return nil
   end
   local waiting = Links.is_waiting(job)
-  if job[BATCH] then Batches.note_item(id, job) end -- the job may have been the leader of a batch that is still full
+  -- The job may be the item that was queued to start its batch; see `batches.lua`. The batch may still be full without it. The
+  -- job's group is noted again below, because the new context may name another group.
+  if job[BATCH] then Batches.note_item(id, job) end
   unindex_job(id, job)
   job[DEBOUNCE_KEY] = job[KEY]
   job[MAX_DUE] = max_delay and job[CREATED] + max_delay
@@ -58,20 +67,21 @@ function Debounce.follow_predecessor(id, job)
   local predecessor_id, predecessor = Debounce.unfinished(job)
   if not predecessor or Debounce.supersede(predecessor_id, predecessor, id) then return end
   require_version(WORKFLOWS_VERSION)
-  -- This adds the link PREDECESSOR_FIELD. The last two arguments are `strict` and `output`.
+  -- Link 0 of the empty name is PREDECESSOR_FIELD. The last two arguments are `strict` and `output`.
   Dependencies.link_parent(id, job, '', 0, predecessor_id, false, false)
   Links.make_waiting(job)
 end
 
 -- Insert a job, unless its id exists or its key is held. `new` is a result of `records.encode_job`. If another job holds the
--- key, return that job's id. Otherwise return nil.
--- `copied` has the options that are stored as they are, by field number. `replace` is set for a debounced job, and lists the
--- fields that it overwrites in the key's holder.
+-- key, return that job's id. Otherwise return nil. A debounced job overwrites the key's holder or takes the key from it; see
+-- `replace_holder`.
+-- Among the values of `new`, `copied` has the options that are stored as they are, by field number. `replace` is set for a
+-- debounced job, and lists the fields that it overwrites in the key's holder.
 local function add_one(new)
   local id, task, queue, args, priority, run_at, delay, max_attempts, key, key_waiting, context, exact = unpack(new, 1, 12)
   local expires, expires_at, replace, max_delay, after, sequence, copied, key_for = unpack(new, 13, 20)
   if load(id) then return nil end
-  local holder = lasting_holder(new)
+  local holder = lasting_holder(new) -- the id of the job that holds the key as a lasting key
   if holder == id then return nil end
   if holder then return holder end
   if expires or expires_at then require_version(EXPIRY_VERSION) end
@@ -88,7 +98,7 @@ local function add_one(new)
   job[REPLACED] = replace and 0 or nil
   job[MAX_DUE] = max_delay and now + max_delay
   job[DEBOUNCE_KEY] = replace and key or nil
-  local taken = key_holder(job)
+  local taken = key_holder(job) -- the id of the unfinished job that holds the key
   if taken and replace then
     local expires_after = not expires_at and expires -- an absolute expiry time takes precedence
     taken = replace_holder(taken, job, replace, args, context, expires_after, max_delay)

@@ -1,17 +1,24 @@
 -- Claims that step over the jobs of some tasks: those that are paused, blocked or left to other workers.
 --
 -- A *span* is a series of consecutive skipped jobs in a sorted set. Spans are remembered in a hash, so that a claim can jump
--- over a backlog. A field of the hash is a span's level and first member, and its value is the span's last member and length. A
--- span whose length has changed is read again. Spans nest in levels as in a skip list, so only the jobs near the change are
--- read. The age of the spans is measured from the time in the hash's field 'since'.
+-- over a backlog. A remembered span whose length has changed is read again. Spans nest in levels as in a skip list, so only the
+-- jobs near the change are read. From level 1 up, each level has longer spans, and a span ends at the member at which the next
+-- span begins. Level 0 is special: its span is a whole series of skipped jobs.
+--
+-- A field of the hash is a span's level and first member, and its value is the span's last member and length. The age of the
+-- spans is measured from the time in the hash's field 'since'.
 --
 -- If one job leaves a span and another joins it, the length hides the change, and the new job is missed. Spans are therefore
 -- forgotten in two cases. If a claim finds fewer jobs than the counters promise, the spans are forgotten at once. If there are
 -- enough other jobs to claim, a missed job only runs out of order, and the spans are forgotten after some time.
 
-local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8 -- the most steps in one script, and the fewest that are remembered as a span
-local FIRST_LEVEL_STEP, LEVEL_FACTOR = 16, 4 -- the mean length of the shortest spans, and its growth with each level
-local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000 -- microseconds between rescans: the minimum, and the time per job
+-- A script takes about MAX_SKIPPED steps at most. A series is remembered as a whole only if it took MIN_REMEMBERED steps or
+-- more.
+local MAX_SKIPPED, MIN_REMEMBERED = 2000, 8
+-- A span of level 1 has FIRST_LEVEL_STEP jobs on average. The spans of each further level are LEVEL_FACTOR times as long.
+local FIRST_LEVEL_STEP, LEVEL_FACTOR = 16, 4
+-- Spans are old after RESCAN_FACTOR microseconds for each job in the sorted set, but not before REMEMBER_FOR microseconds.
+local REMEMBER_FOR, RESCAN_FACTOR = 5000000, 1000
 local SPANS_TIMEOUT = 600000000 -- unused spans are pruned after this long
 
 local SPANS_IN_USE = base .. ':spans' -- the keys of the spans, by their last use
@@ -55,7 +62,7 @@ end
 
 function Skipping.spans_key(key, filter) return base .. ':spans:' .. filter.name .. key:sub(#base + 1) end
 
--- Forget the spans of a sorted set if they are old. The time between rescans grows with their cost.
+-- Forget the spans of a sorted set if they are old. A larger set costs more to scan again, so its spans are kept longer.
 function Skipping.forget_old(key, filter)
   if not next(filter.tasks) then return end
   local spans = Skipping.spans_key(key, filter)
@@ -86,7 +93,7 @@ end
 -- Step over the skipped jobs of a sorted set, starting at the skipped member `first`. Returns the first member that is not
 -- skipped, and its rank. The member is nil at the end of the set. The member and the rank are both nil if the script has used
 -- up its steps.
--- An entry is a table of a `member` and its `rank`. The span of level 0 is the whole series of skipped jobs.
+-- In this function, an *entry* is a table of a `member` and its `rank`.
 function Skipping.pass(key, filter, first)
   local spans = Skipping.spans_key(key, filter)
   local function remember(level, from, to)
@@ -121,7 +128,7 @@ function Skipping.pass(key, filter, first)
   while entry.member and Skipping.skips(filter, entry.member) do
     if steps >= MIN_REMEMBERED and Skipping.steps + steps >= MAX_SKIPPED then
       Skipping.unfinished = true
-      call('HSET', spans, 'since', now)
+      call('HSET', spans, 'since', now) -- the next script needs these spans, so they must not count as old
       entry = {}
       break
     end
@@ -193,6 +200,7 @@ function Skipping.scan_queues(queues, limit, filters)
     local priorities = left > 0 and call('ZREVRANGE', base .. ':queued:priorities:' .. queue, 0, -1) or {}
     for _, priority in ipairs(priorities) do
       local key = waitlist_key('queued', queue, priority)
+      -- With more than enough jobs to claim, a missed job causes no shortfall, so only the age of the spans corrects it.
       if total > limit then Skipping.forget_old(key, filter) end
       left = left - Skipping.scan(found, key, tonumber(priority), filter, left)
       if left == 0 then break end
@@ -214,7 +222,8 @@ function Skipping.peek(worker, queues, limit, skip)
   for _, queue in ipairs(queues) do filters[queue] = Skipping.filter(skip[queue] or {}) end
   local found, doubtful = Skipping.scan_queues(queues, limit, filters)
   -- Doubtful spans are deleted, and the queues are scanned again. If jobs are still missing then, a counter may be damaged. The
-  -- worker's 'rescanned_at' records that time, so that a damaged counter does not cause one rescan after another.
+  -- worker's 'rescanned_at' records that time, and the worker starts no further rescan for REMEMBER_FOR. A damaged counter thus
+  -- does not cause one rescan after another. An unfinished scan starts no rescan either, and restarts that interval.
   local own = skipping_key(worker)
   local rescanned_at = call('HGET', own, 'rescanned_at')
   if Skipping.unfinished then

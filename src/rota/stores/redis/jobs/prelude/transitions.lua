@@ -10,14 +10,18 @@ local function cancel_job(id, job, reason)
   end
 end
 
--- Delete the links that a retry makes a job forget; see `retry_job`. Returns the unfinished children that the retry must
--- cancel.
+-- Delete the links that a retry makes a job forget, and return the unfinished children that the retry must cancel.
+-- - With `restart`, the job is retried from a step. It loses the links whose names are in the set `restart.names`, and the
+--   values of the stream items in the ranges `restart.items`. It keeps the signals in `restart.signals`.
+-- - With `fresh`, the job loses all its steps.
+-- - With neither, only a succeeded job loses its steps, and its children are not cancelled.
 local function forget_links(id, job, fresh, restart)
+  -- Note the job's messages, so that the ids of those that are deleted below can be released at the end.
   local arrivals, message_ids = Unread.arrivals(id)
   if FINAL[job[STATE]] then Dependencies.drop_rejected(id) end
   local children = {}
   if restart then
-    -- Each of `restart.signals` names a wait and the new name under which its signal is kept. Link 1 of a wait is its signal.
+    -- Each entry of `restart.signals` is [the name of a wait, the new name for its signal]. Link 1 of a wait is its signal.
     local kept = {}
     for _, each in ipairs(restart.signals) do
       local old_name, new_name = each[1], each[2]
@@ -38,9 +42,10 @@ end
 
 -- Queue a job again. A job that was already due keeps its position in the queue. Earlier attempts no longer count. A finished
 -- job is left unchanged if it is outdated or if another job has its key. Call `Dependencies.reopen_followers` afterwards.
--- With `fresh`, the job loses all its steps. With `restart`, it loses the links in the set `restart.names` and the values of
--- the stream items in the ranges `restart.items`, but keeps the signals in `restart.signals`.
+-- `fresh` and `restart` decide which links the job loses; see `forget_links`.
 local function retry_job(id, job, fresh, restart)
+  -- `waiting` is whether the job will wait for links after the retry. It starts as whether the job waits for links now, and is
+  -- corrected below.
   local state, waiting = job[STATE], Links.is_waiting(job)
   if FINAL[state] then
     if job[OUTDATED] or (job[DEBOUNCE_KEY] and Debounce.unfinished(job)) then return end
@@ -66,6 +71,7 @@ local function retry_job(id, job, fresh, restart)
     set_text(id, job, RESULT, nil)
     set_text(id, job, PROGRESS, nil)
     job[WORKER], job[CLAIMED], job[FINISHED], job[TOOK], job[CANCELLED_BY] = nil, nil, nil, nil, nil
+    -- A finished job waits again for its parents that have not succeeded, and for its predecessor in a sequence.
     waiting = (job[LINKED] or job[SEQUENCE]) and Dependencies.link_again(id, job)
   end
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end

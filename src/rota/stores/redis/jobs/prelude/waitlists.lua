@@ -21,7 +21,8 @@ local function waitlist_remove(kind, name, priority, id)
   remove(key, id)
 end
 
--- Compare two cursors by the due time and then the id of their current jobs. `advance_cursor` describes a cursor.
+-- Return whether the current job of the cursor `one` comes before that of `other`, by due time and then by id. A *cursor* is a
+-- position in the sorted set of one waitlist; `advance_cursor` lists its fields.
 local function sorts_before(one, other)
   return one.due < other.due or (one.due == other.due and one.head < other.head)
 end
@@ -62,8 +63,8 @@ local function advance_cursor(cursor, wanted)
   return cursor.head ~= nil
 end
 
--- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries. `taken` receives the
--- number of ids that came from each key.
+-- Merge the named waitlists of one priority in order, appending to `ids` until it has `limit` entries. The table `taken`
+-- receives, by the key of each sorted set, the number of ids that came from that set.
 local function merge_waitlists(ids, taken, kind, names, priority, limit)
   local prefix = base .. ':' .. kind .. ':' .. priority .. ':'
   local heap = {}

@@ -1,10 +1,11 @@
--- Each command has a high fixed cost, so writes to jobs and their indexes are buffered and sent together. Use numbers as scores
--- but never as members: Redis 7.2 writes 2000000000 as 2e+9.
+-- The buffer for writes to jobs and their indexes. Each command has a high fixed cost, so `flush` sends these writes together.
+-- Use numbers as scores but never as members: Redis 7.2 writes 2000000000 as 2e+9.
 
--- In `job_cache`, false means that the job does not exist, and nil that it has not been read.
-local job_cache, unsaved = {}, {} -- packed jobs by id: all that were read or written, and those not yet flushed
-local adding, removing = {}, {} -- sorted set members by key; in `adding`, each follows its score
-local starting, stopping = {}, {} -- running job ids by key; in `starting`, each is followed by the packed job
+-- `job_cache` has all packed jobs that were read or written, by id. In it, false means that the job does not exist, and nil
+-- that it has not been read. `unsaved` has the packed jobs that are not yet flushed, by id.
+local job_cache, unsaved = {}, {}
+local adding, removing = {}, {} -- by sorted set: the score and member pairs to add, and the members to remove
+local starting, stopping = {}, {} -- by running hash: the id and packed job pairs to add, and the ids to remove
 local indexed = {} -- ids of the jobs indexed since the last flush
 local waitlists = {} -- waitlists tracked by `waitlist_key`, by key; `left` is set if a job may have been removed
 
@@ -18,7 +19,7 @@ local function members_of(sets, key)
   return members
 end
 
--- Add a job to a sorted set, or remove it. A flush applies removals before additions.
+-- `add` and `remove` buffer a change to a sorted set. A flush applies removals before additions.
 local function add(key, score, id)
   local members = members_of(adding, key)
   members[#members + 1] = score

@@ -1,4 +1,6 @@
 -- Passing freed permits to held jobs. `rota.rules.limits.handover` defines and explains the rule.
+-- A *freed* partition is one whose permits this script has released, and that holds jobs. A *due* partition is any other
+-- partition that is due for a recheck.
 
 local Handover = {}
 
@@ -22,8 +24,8 @@ function Handover.read(partition)
 end
 
 -- Return the jobs that a handover must consider, as {id, job} in claim order: the first queued jobs, the first held job of each
--- `due` partition, and the first held jobs of each `freed` partition. Returns nil if a job's key was deleted or if a listed job
--- is neither queued nor held.
+-- `due` partition, and the first held jobs of each `freed` partition. `freed` is the result of `Handover.take_freed`. Returns
+-- nil if a job's Redis key was deleted or if a listed job is neither queued nor held.
 function Handover.first_waiting(freed, due, queues, limit)
   local ids = peek_waitlists('queued', queues, limit)
   for _, partition in ipairs(due) do
@@ -48,12 +50,13 @@ function Handover.first_waiting(freed, due, queues, limit)
   return waiting
 end
 
--- Remove the partitions of these limits from `to_recheck`, where releasing their permits has put them. `limits` maps a limit's
--- name to [declared size, the tasks that have no other limit].
+-- Return the state of each freed partition of these limits: the number of `free` permits, the set of `tasks` that may take
+-- them, and the names of its `waitlists`. `limits` maps a limit's name to [declared size, the tasks that have no other limit].
 --
--- Returns the state of each removed partition that holds jobs: the number of `free` permits, the set of `tasks` that may take
--- them, and the names of its `waitlists`. Also returns the number of removed partitions, with or without held jobs.
+-- Releasing a permit has put its partition in `to_recheck`. This function removes the partitions of these limits from there,
+-- whether or not they hold jobs. The second result is the number of removed partitions.
 function Handover.take_freed(limits)
+  -- `candidates` lists the removed partitions. `terms` caches the size and the set of tasks of each limit, by limit name.
   local candidates, freed, terms = {}, {}, {}
   for partition in pairs(to_recheck) do
     local name = Partitions.split(partition)
@@ -96,20 +99,21 @@ function Handover.run(worker, queues, limit, terms)
   -- No job is claimed if no freed partition holds jobs, if the worker wants no jobs, or if the worker is not registered.
   local blocked = not next(freed) or limit == 0 or call('HEXISTS', WORKERS, worker) == 0
   if not blocked then
-    -- Up to `total` of the due partitions are freed ones. One more than the maximum shows that too many others are due.
+    -- Read enough partitions to tell whether `due` would have more than MAX_DUE_PARTITIONS. Up to `total` of those read are
+    -- freed partitions, which are left out of `due`.
     for _, partition in ipairs(Limits.due_partitions(names, worker, total + MAX_DUE_PARTITIONS + 1)) do
       if not freed[partition] then due[#due + 1] = partition end
     end
   end
-  blocked = blocked or #due > MAX_DUE_PARTITIONS
+  blocked = blocked or #due > MAX_DUE_PARTITIONS -- too many to read, so no job is claimed
   for _, queue in ipairs(queues) do served[queue] = true end
   local waiting = not blocked and Handover.first_waiting(freed, due, queues, limit)
   for _, each in ipairs(waiting or {}) do
     local id, job, permit = each.id, each.job, each.job[PARTITION]
     local partition = permit and Partitions.name(permit)
     local status = freed[partition]
-    -- A job without a freed partition ends the handover, and so does a job that this worker may not take. `admit.lua` decides
-    -- about those jobs, and the jobs behind them must not overtake them.
+    -- The handover ends at a job that no freed partition holds or has requeued. It also ends at a job that this worker may not
+    -- take. `admit.lua` decides about those jobs, and the jobs behind them must not overtake them.
     if #claimed == limit or not status then break end
     if status.free > 0 then
       if not (status.tasks[job[TASK]] and served[job[QUEUE]]) then break end

@@ -1,7 +1,10 @@
 -- Partition queries for claims under limits. Times are in microseconds.
 --
--- A `status` is a partition's state from `Partitions.read`, to which a script may add fields such as `size`. A rate is a bucket
--- of `burst` units that refills evenly, and each start uses the job's cost in units.
+-- A `status` is a partition's state from `Partitions.read`, to which a script may add fields such as `size`.
+--
+-- A rate is a bucket of `burst` units that refills evenly, and each start uses the job's cost in units. `status.used` is the
+-- number of units that were in use right after the last start, and nil stands for one unit. `status.wanted` is the cost of a
+-- job that the rate holds. Cheaper jobs wait as long as that job, so that they cannot keep it waiting forever.
 
 local RESERVED_PERMITS = 100 -- see rules/limits/admission.py
 
@@ -12,11 +15,12 @@ local Limits = {}
 -- A partition with held jobs is rechecked at least this often.
 local RECHECK_INTERVAL = 60000000
 
--- Return how many permits prefetched jobs may use. RESERVED_PERMITS, or half of the permits if that is fewer, are kept for jobs
--- that start at once.
+-- Return how many of a concurrency limit's `capacity` permits prefetched jobs may use. The other permits are kept for jobs that
+-- start at once: RESERVED_PERMITS, or half of the permits if that is fewer.
 function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
 
--- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs, has margin].
+-- A size is [concurrency], or for a rate [nil, interval, starts, period, burst, has costs, has margin]. A rate allows `starts`
+-- units per `period`, and `interval` is the time per unit. The period includes the margin; see `rota.rules.limits.sizes.Rate`.
 local CONCURRENCY, INTERVAL, STARTS, PERIOD, BURST, HAS_COSTS, HAS_MARGIN = 1, 2, 3, 4, 5, 6, 7
 
 local MARGIN_DIVISOR, MAX_MARGIN = 40, 250000 -- see rules/limits/sizes.py
@@ -81,13 +85,14 @@ function Limits.units_in_use(size, status, at)
 end
 
 -- Return when a partition of this size has capacity for a job of this cost: `now` if it has capacity already, and nil if a
--- running job must end first. Only a concurrency limit needs `running`. A nil size is an unknown limit, which holds no job.
+-- running job must end first. Only a concurrency limit needs `running`. A nil size stands for a limit that the worker does not
+-- know, and such a partition always has capacity.
 function Limits.available_at(size, status, running, cost)
   if not size then return now end
   local available = math.max(now, status.closed or now)
   if size[CONCURRENCY] then return running < size[CONCURRENCY] and available or nil end
   if not Limits.last_start(size, status, available) then return available end
-  -- A job needs as many free units as it costs, or as a held job has `wanted` if that is more. It never needs more than a full
+  -- A job needs as many free units as it costs, or `status.wanted` units if that is more. It never needs more than a full
   -- bucket. The job may start once at most `spare` units are in use.
   local needed = math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
   local spare = size[BURST] - needed
@@ -140,6 +145,8 @@ end
 -- `names`, which the worker declares, and the partitions of other limits that hold jobs of the worker's tasks.
 function Limits.due_partitions(names, worker, total)
   local found, known_names, tasks = {}, {}, nil
+  -- Read up to `capacity` due partitions of one limit, and add them to `found`, each with its recheck time as `at`. `wanted` is
+  -- an optional function that selects the partitions to add.
   local function collect(name, capacity, wanted)
     local due = call('ZRANGEBYSCORE', rechecks_key(name), '-inf', now, 'WITHSCORES', 'LIMIT', 0, capacity)
     for at = 1, #due, 2 do

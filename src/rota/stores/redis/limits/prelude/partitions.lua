@@ -1,21 +1,24 @@
--- Limit partitions. A partition is identified by its limit's name, NUL and its key. Its hash has these fields:
+-- Limit partitions. A partition's *key* is the value by which its limit divides jobs, and not a Redis key. In this file, `name`
+-- is a limit's name, and `partition` is the string of that name, NUL and the key. A partition's hash has these fields:
 --
 -- - `running` and `held`: the numbers of jobs. A count of zero is deleted.
 -- - A queue, NUL and a task: the number of held jobs of that queue and task.
 -- - `started` and `keep`: the time of the last start, and until when that time must be kept.
 -- - `closed`: the end of a cooldown.
--- - `used` and `wanted`: as in `rota.rules.limits.admission.Usage`.
+-- - `used` and `wanted`: a rate's units in use right after the last start, and the cost of a job that the rate holds; see
+--   `rota.rules.limits.admission.Usage`.
 --
--- To recheck a partition is to requeue the held jobs for which it has capacity. Each limit has two sorted sets of partition
--- keys. `rechecks_key` has the partitions that hold jobs, by the time of their next recheck. `available_key` has the partitions
--- that only wait for time to pass, by the time at which they have capacity. HOLDING_LIMITS names the limits that hold jobs.
+-- To *recheck* a partition is to requeue the held jobs for which it has capacity. Each limit has two sorted sets, whose members
+-- are the keys of its partitions. `rechecks_key` has the partitions that hold jobs, by the time of their next recheck.
+-- `available_key` has the partitions that only wait for time to pass, by the time at which they have capacity. HOLDING_LIMITS
+-- names the limits that hold jobs.
 
 local Partitions = {}
 
 local partition_deltas = {} -- buffered count changes by partition and field
 local to_recheck = {} -- partitions that may have capacity
 
--- Return the partition of a permit, which is [name, key].
+-- Return the string that identifies the partition of a permit. A permit is [limit name, key].
 function Partitions.name(permit) return permit[1] .. '\0' .. permit[2] end
 
 -- Return a partition's limit name and key.
@@ -37,10 +40,12 @@ function Partitions.count_held(partition, queue, task, by)
   Partitions.count(partition, queue .. '\0' .. task, by)
 end
 
+-- Count `total` more running jobs in the partition of each permit.
 function Partitions.acquire(permits, total)
   for _, permit in ipairs(permits) do Partitions.count(Partitions.name(permit), 'running', total) end
 end
 
+-- Count `total` fewer running jobs in the partition of each permit, and request a recheck of the partition.
 function Partitions.release(permits, total)
   for _, permit in ipairs(permits) do
     Partitions.count(Partitions.name(permit), 'running', -total)
@@ -90,13 +95,13 @@ function Partitions.flush()
   end
   for partition in pairs(to_recheck) do
     local name, key = Partitions.split(partition)
-    -- Move an existing recheck (XX) forward to now, unless it is due already (LT). With CH, the reply is 1 if it moved.
+    -- Make an existing recheck (XX) due now, unless it is due already (LT). With CH, the reply is 1 if its time changed.
     if call('ZADD', rechecks_key(name), 'XX', 'LT', 'CH', now, key) == 1 then notify() end
   end
   partition_deltas, to_recheck = {}, {}
 end
 
--- Have claims recheck every partition of a limit that holds jobs.
+-- Have claims recheck all those partitions of one limit that hold jobs.
 function Partitions.recheck_limit(name)
   local key = rechecks_key(name)
   if call('EXISTS', key) == 1 then
@@ -118,7 +123,7 @@ function Partitions.recheck_after_pause(name)
   if name:find('^\31task ') then Partitions.recheck_all() end
 end
 
--- Store field and timestamp pairs in a partition, and keep it at least until `keep`.
+-- Store the field and value pairs `...` in a partition's hash, and keep the partition at least until `keep`.
 function Partitions.retain(partition, keep, ...)
   call('HSET', partition_key(partition), ...)
   call('ZADD', PARTITIONS, 0, partition)

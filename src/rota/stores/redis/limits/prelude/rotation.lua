@@ -1,4 +1,5 @@
--- Choosing waiting jobs so that their fairness keys take turns. `turns.lua` describes bands and their sorted sets.
+-- Choosing waiting jobs so that their fairness keys take turns. `turns.lua` describes bands and their sorted sets. The jobs
+-- without a fairness key share one turn, under the *empty key*.
 --
 -- In a lexicographic range, '[' includes a bound, '(' excludes it, and '-' and '+' are the ends of the set. A fairness key
 -- followed by '\0' sorts before that key's members, and followed by '\1' it sorts after them.
@@ -9,11 +10,12 @@ local MAX_PASSED_TURNS = 1000
 -- jobs by due time, and the result has the same length. `filter` names the tasks to skip. `jobs` has the loaded jobs by id, and
 -- gains those that are loaded here.
 local function band_in_turn(band, oldest, filter, jobs)
-  local key = Turns.key(band)
+  local key = Turns.key(band) -- the Redis key of the band's sorted set; in the comments below, "key" means a fairness key
   local wanted = #oldest
   local chosen, taken = {}, {} -- the same ids, as a list and as a set
   local budget = MAX_PASSED_TURNS + wanted -- how many stale entries may be removed
-  -- The set may lack jobs without a key, so those are taken from `oldest` first. `keyless_at` counts the ones taken.
+  -- A job without a key may be missing from the sorted set. On the empty key's turn, such jobs therefore come from `oldest`
+  -- first, and only then from the set. `keyless` lists those in `oldest`, and `keyless_at` counts the ones taken.
   local keyless, keyless_at = {}, 0
   for _, id in ipairs(oldest) do
     if not jobs[id][FAIR] then keyless[#keyless + 1] = id end
@@ -62,8 +64,8 @@ local function band_in_turn(band, oldest, filter, jobs)
       if not id then budget = budget - 1 end
     end
   end
-  -- The first round visits the keys in order. It begins after the key that had the last turn, or else at the oldest job's key.
-  -- After the last key it wraps around to the jobs without a key.
+  -- The first round visits the keys in order. It begins after the key that had the last turn. If no turn is recorded, it begins
+  -- at the oldest job's key. After the last key it wraps around to the empty key.
   local lanes, seen = {}, {}
   local last_turn = call('GET', last_turn_key(band))
   local bound
@@ -77,6 +79,7 @@ local function band_in_turn(band, oldest, filter, jobs)
     local head = bound and first_member(bound, '+')
     local fair = head and Turns.fair_of(head) or ''
     if seen[fair] then break end
+    -- A lane uses this initial `from` only if it has no `head`. That is the empty key's lane, whose members begin with NUL.
     local lane = {fair = fair, head = head, from = '[\0'}
     seen[fair] = true
     bound = '[' .. fair .. '\1'
@@ -100,8 +103,8 @@ end
 -- Apply turns to `ids`, the first waiting jobs in claim order. Each position keeps its band, but gets the job whose turn it is
 -- in that band. `skip` lists the tasks to leave out, by queue.
 --
--- Returns the new ids, and the loaded jobs by id. Returns nil if a job's key was deleted or if a job is neither queued nor
--- held. The order is wrong if `Skipping.unfinished` is true afterwards.
+-- Returns the new ids, and the loaded jobs by id. Returns nil if a job's Redis key was deleted or if a job is neither queued
+-- nor held. The order is wrong if `Skipping.unfinished` is true afterwards.
 local function in_turn(ids, skip)
   fetch(ids)
   local bands, oldest, jobs = {}, {}, {} -- the band at each position, the ids by band, and the jobs by id
@@ -112,7 +115,7 @@ local function in_turn(ids, skip)
     jobs[id] = job
     table.insert(members_of(oldest, bands[number]), id)
   end
-  local chosen = {}
+  local chosen = {} -- by band, the ids in turn. A band without a sorted set keeps its `own` ids from `oldest`.
   for band, own in pairs(oldest) do
     local queue = jobs[own[1]][QUEUE]
     local filter = Skipping.filter(skip and skip[queue] or {})
@@ -122,7 +125,7 @@ local function in_turn(ids, skip)
       chosen[band] = own
     end
   end
-  local ordered, taken = {}, {}
+  local ordered, taken = {}, {} -- `taken` counts, by band, the chosen ids that have been placed
   for number, band in ipairs(bands) do
     taken[band] = (taken[band] or 0) + 1
     ordered[number] = chosen[band][taken[band]]

@@ -1,10 +1,15 @@
--- Posting messages.
+-- Posting messages. A message goes to a given job, or to whichever job holds a given unique key. A message to a key has an
+-- *envelope*, which `unread.lua` describes.
 
 local Messages = {}
 
--- Append a message to an unfinished job's inbox, and wake the job. Returns a `Posted`.
--- A message takes up to three links, which all get the same arrival: the message itself, a link named `posted` that records the
--- message's id if it has one, and a link that holds the `envelope` if the message was posted to a key.
+-- Append a message to an unfinished job's inbox, and wake the job. Returns 'added', 'duplicate' or 'full', which are values of
+-- the Python enum `Posted`.
+-- A message takes up to three links:
+-- - The message itself.
+-- - If the message has an id, a link that records the id. The parameter `posted` is the name of that link.
+-- - If the message was posted to a key, a link that holds the `envelope`.
+-- All three links get the same *arrival*, a timestamp that identifies the message within its job.
 function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   if posted and Links.load(id, Links.field(posted, 1)) then return 'duplicate' end
   local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last', inbox .. '\0size'))
@@ -12,6 +17,7 @@ function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   require_version(SIGNALS_VERSION)
   local n = (last or 0) + 1
   local message = Links.arriving(id, value)
+  -- Return a link without a parent that holds `result`. LINK_REASON stores the arrival; see `links.lua`.
   local function with_same_arrival(result) return {nil, false, false, 'succeeded', result, message[LINK_REASON]} end
   if posted then
     local lasting_key = envelope and cjson.encode({envelope.id_key, envelope.job.id}) -- for `Unread.release_ids`
@@ -43,17 +49,20 @@ function Messages.start(envelope)
   return holder
 end
 
--- Post a message to the holder of its key, or else to a new job. Returns a `Posted` and that job's id.
+-- Post a message to the holder of its unique key, or else to a new job. Returns the result of `Messages.append` and the id of
+-- the job that the message was posted to.
 function Messages.deliver(envelope, max_size)
   local id = Messages.start(envelope) or envelope.id
   return Messages.append(id, load(id), envelope.inbox, envelope.value, max_size, envelope.posted, envelope), id
 end
 
--- Give the unread messages that `Unread.take` has returned to the next job with their unique key. If this adds a new job, the
--- links and their counters are copied to that job unchanged.
+-- Give the unread messages that `Unread.take` has returned to the next job with their unique key. This first tries to add the
+-- job of the earliest message's envelope. If that job is added, the links and their counters are copied to it unchanged.
 function Messages.hand_over(taken)
   local first = Unread.decode(taken.first.text)
-  if load(first.id) or Messages.start(first) then -- no new job was added, so the messages are posted one by one
+  -- No job is added if the envelope's job already exists, or if another job holds the key. The messages are then posted one by
+  -- one.
+  if load(first.id) or Messages.start(first) then
     table.sort(taken.envelopes, function (one, other) return one.arrival < other.arrival end)
     for _, each in ipairs(taken.envelopes) do Messages.deliver(Unread.decode(each.text), math.huge) end
     return

@@ -1,10 +1,13 @@
 -- What becomes of messages that a job leaves unread or drops; see `rota.stores.base.extended.ExtendedStore.post_to_key`.
--- A message that was posted to a key has an *envelope*, which has all that is needed to deliver the message to another job. The
--- envelope is stored as a link with the same number as the message, under the name that `Unread.envelopes_name` returns.
+-- A message can be posted to a unique key instead of a job. Such a message has an *envelope*, which has all that is needed to
+-- deliver the message to another job. The envelope is stored as a link with the same number as the message, under the name that
+-- `Unread.envelopes_name` returns.
+-- A message's *arrival* is a timestamp that identifies the message within its job. The links of a message store the digits of
+-- the arrival in LINK_REASON; see `Links.arrival`.
 
 local Unread = {}
 
--- The suffix of the name under which an inbox's envelopes are stored.
+-- The suffix of the name under which an inbox's envelopes are stored. '\0310' is the byte 31 followed by the digit 0.
 local ENVELOPE = '\31envelope\0310'
 
 -- The messages that `promote` has to report, each as the fields of `rota.stores.shared.unread.Undelivered`.
@@ -30,14 +33,15 @@ function Unread.decode(text)
   return envelope
 end
 
--- If this field of a job's link counters is the `last` of an inbox's envelopes, return the name of that inbox.
+-- Given a field of a job's link counters, return the name of an inbox if the field is the counter `last` of that inbox's
+-- envelopes. Otherwise return nil. Each inbox with envelopes has one such field; see `Links.counts_key`.
 function Unread.inbox_of(field)
   local ending = ENVELOPE .. '\0last'
   if field:sub(-#ending) ~= ending then return nil end
   return field:sub(1, -#ending - 1) .. INBOX
 end
 
--- Return a job's envelopes, oldest first, each with the number `n` of its message.
+-- Return a job's decoded envelopes, oldest first, each with the number `n` and the `arrival` of its message.
 function Unread.envelopes(id)
   local counts, found = Links.counts_key(id), {}
   for _, field in ipairs(call('HKEYS', counts)) do
@@ -123,7 +127,7 @@ function Unread.take(id)
   end
   if not taken.first then return nil end
   -- The link that records a message's id has the same arrival as the message. Take those links too.
-  local ids = 0
+  local ids = 0 -- how many such links are taken
   for at = 1, #all, 2 do
     local field, packed = all[at], all[at + 1]
     if field:sub(1, #POSTED) == POSTED and arrivals[cmsgpack.unpack(packed)[LINK_REASON] or ''] then
@@ -140,8 +144,9 @@ function Unread.take(id)
   return taken
 end
 
--- Delete the lasting key `id_key` that records a message's id, if that key still belongs to the message. `id` is the id of the
--- job in the message's envelope. The key belongs to the message if it names that job.
+-- Let a message be posted again, by deleting the lasting key `id_key` that records the message's id. The parameter `id` is not
+-- that id, but the id of the job in the message's envelope. The key is deleted only if it still names that job, because only
+-- then does it belong to this message.
 function Unread.release_id(id_key, id)
   local member, holder = Lasting.find('', id_key)
   if member and holder == id then Lasting.delete(member) end
@@ -169,7 +174,8 @@ function Unread.arrivals(id)
 end
 
 -- Release the ids of the messages that a job has lost, so that they can be posted again. `had` and `ids` are the results of
--- `Unread.arrivals` from before the job's links were deleted.
+-- `Unread.arrivals` from before the job's links were deleted: the set of arrivals, and the links that record message ids. A
+-- message is lost if its arrival is in `had` and is no longer among the job's arrivals.
 function Unread.release_ids(id, had, ids)
   if not next(ids) then return end
   local has = Unread.arrivals(id)
