@@ -1,4 +1,8 @@
-"""The version of the Redis key layout: recorded on first use, and rejected if it is too new."""
+"""The version of the Redis key layout: recorded on first use, and rejected if it is too new.
+
+A store records two numbers. `version` is the version of its layout. `needs` is the version that a process must support to use
+the store. Only `needs` decides whether a layout is too new.
+"""
 
 from __future__ import annotations
 
@@ -11,10 +15,7 @@ from rota.stores.redis.client import Client
 VERSION = 8
 """The layout version that this release supports. Versions 2 to 8 only add to version 1, so a store needs no migration."""
 NEEDS = 1
-"""The minimum version that a process must support to use a new store.
-
-The version that a store requires increases when a gated feature is used.
-"""
+"""The `needs` of a new store. A store's `needs` increases when a gated feature is used."""
 _NAME = "0001_layout"
 
 _versions = msgpack.Decoder(tuple[int | None, int | None]).decode
@@ -22,7 +23,8 @@ _versions = msgpack.Decoder(tuple[int | None, int | None]).decode
 
 def create(client: Client) -> list[str]:
     """Record the version if none is recorded, and return the migrations run. Raises `SchemaMismatch` for a newer layout."""
-    return [] if _check_version(client, initialize=True) else [_NAME]
+    was_recorded = _check_version(client, initialize=True)
+    return [] if was_recorded else [_NAME]
 
 
 def is_usable(client: Client) -> bool:
@@ -32,7 +34,8 @@ def is_usable(client: Client) -> bool:
 
 def exists(client: Client) -> bool:
     """Return whether any version is recorded."""
-    version, _ = _versions(client.run("open", VERSION, NEEDS, False))
+    initialize = False
+    version, _ = _versions(client.run("open", VERSION, NEEDS, initialize))
     return version is not None
 
 

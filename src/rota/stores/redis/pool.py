@@ -74,9 +74,9 @@ class Connections:
         If the server has become a read-only replica, the exchange is repeated once on a new connection: after a failover, a
         pooled connection may still lead to the former primary.
 
-        On a cluster, the exchange is repeated while the store's slot moves, up to the reply timeout. An `ASK` redirect is never
-        followed, because a script declares only the base key. The target node would run the script although only some of the
-        store's keys have arrived there.
+        On a cluster, the exchange is repeated while the store's slot moves, up to the reply timeout. After an `ASK` redirect,
+        this method waits for the move to end, and does not send the exchange to the target node. A script declares only the
+        base key, so the target node would run the script although only some of the store's keys have arrived there.
         """
         deadline = None
         delay = _MIN_REDIRECT_DELAY
@@ -138,9 +138,10 @@ class Connections:
                 if idle is None:
                     return self.connect(), generation
                 if idle.is_healthy:  # otherwise the server has closed it
-                    if not idle.deadline.stale or idle.responds():
+                    needs_ping = idle.deadline.stale  # the connection has been idle for a long time
+                    if not needs_ping or idle.responds():
                         return idle, generation
-                    self.close()  # the other idle connections have probably gone silent too
+                    self.close()  # the ping failed, and the other idle connections have probably gone silent too
             except BaseException:
                 self._pool.discard()
                 raise
@@ -156,37 +157,43 @@ class Connections:
     def _open(self, node: Node | None) -> Connection:
         """Connect to this node, or to the Unix socket if `node` is `None`.
 
-        A node that a cluster has announced may show the certificate of a host in the URL instead of its own.
+        A node that a cluster has announced may show the TLS certificate of a host in the URL instead of its own. This method
+        therefore tries several host names, until the certificate covers one of them.
         """
-        # The names to verify, in order: the one that worked before, the node's own (`None`), and the hosts of the URL.
-        names = [self._certified_as.get(node), None]
+        # In order: the host name that worked before, the node's own address (`None`), and the hosts of the URL.
+        host_names = [self._certified_as.get(node), None]
         if self.cluster is not None and node not in self._address.hosts:
-            names += [host for host, _ in self._address.hosts]
+            host_names += [host for host, _ in self._address.hosts]
         mismatches = []
-        for host in dict.fromkeys(names):
+        for host_name in dict.fromkeys(host_names):
             try:
-                connection = self._open_as(node, host)
+                connection = self._open_as(node, certified_as=host_name)
             except redis.ConnectionError as error:
                 if not is_name_mismatch(error):
                     raise
                 mismatches.append(error)
             else:
-                if host is not None:
-                    self._certified_as[node] = host
+                if host_name is not None:
+                    self._certified_as[node] = host_name
                 return connection
         raise mismatches[0]
 
     def _open_as(self, node: Node | None, certified_as: str | None) -> Connection:
-        """Connect and set the client name. If the server refuses the name, connect without it, now and in future."""
-        name = self._name
+        """Connect and set the client name. If the server refuses the client name, connect without it, now and in future.
+
+        `certified_as` is the host name that the TLS certificate must cover, or `None` for the node's own address.
+        """
+        client_name = self._name
         try:
-            return Connection(self._build(node, name, certified_as), self._timeouts.reply, self.location)
+            return Connection(self._build(node, client_name, certified_as), self._timeouts.reply, self.location)
         except redis.ResponseError as error:
-            if name is None or str(error).startswith(("DENIED", "BUSY")):  # these are replies to any command
+            # A server that replies DENIED or BUSY does so to any command, so the client name is not the cause.
+            if client_name is None or str(error).startswith(("DENIED", "BUSY")):
                 raise
         # ACLs, proxies and hosted servers word their refusal of `CLIENT SETNAME` differently, so any error may be one. An error
         # with another cause is raised again by this second try.
-        connection = Connection(self._build(node, None, certified_as), self._timeouts.reply, self.location)
+        client_name = None
+        connection = Connection(self._build(node, client_name, certified_as), self._timeouts.reply, self.location)
         self._name = None
         return connection
 
@@ -240,8 +247,10 @@ class Connections:
 
 
 class _TcpConnection(redis.Connection):
+    """The part of `_TlsConnection` that runs before the TLS handshake. Connections without TLS do not use this class."""
+
     certified_as: str | None = None
-    """The name that the certificate must cover, if that is not `host`."""
+    """The host name that the certificate must cover, if that is not `host`."""
 
     def _connect(self) -> socket.socket:
         """Open the socket to the real host, and then replace `host` by the name to verify.
@@ -287,9 +296,10 @@ class PooledConnection:
 
 
 def _tls(given: Mapping[str, str | bool]) -> dict[str, str | bool]:
-    """Return the URL's TLS settings with both checks spelled out, since the driver's defaults differ by version.
+    """Return the URL's TLS settings, with explicit values for the certificate check and the host name check.
 
-    redis-py 5 does not check the host name by default, and 6.0 fails if that check is on while certificates are not verified.
+    The driver's defaults differ by version. redis-py 5 does not check the host name by default, and 6.0 fails if that check is
+    on while certificates are not verified.
     """
     settings = {"ssl_cert_reqs": "required", "ssl_check_hostname": True, **given}
     if settings["ssl_cert_reqs"] == "none":

@@ -45,6 +45,9 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     """A stored job, with the field order of `jobs/prelude/base.lua`, which also explains the fields.
 
     `True` in a text field means that the text is stored *out of line*: in a separate hash, because it is long.
+
+    A job with `plain` set is a *plain job*, which takes a fast path. When it is claimed or succeeds, scripts usually append
+    the new values after its fields, instead of rewriting the fields.
     """
 
     task: str
@@ -101,7 +104,10 @@ Texts = list[str] | None
 
 
 class JobReply(Struct, array_like=True, frozen=True, gc=False):
-    """A job in a script's reply. Values after `fields`, if present, override the corresponding fields."""
+    """A job in a script's reply.
+
+    The values after `fields` are those that were appended to a plain job. If present, they override the corresponding fields.
+    """
 
     id: str
     texts: Texts
@@ -140,9 +146,9 @@ Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | Non
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
 NUMBERS = {name: number for number, name in enumerate(Fields.__struct_fields__, 1)}
-"""The index of each field in Lua."""
+"""The number of each field, which is its index in Lua."""
 _TEXTS = {name: str(NUMBERS[name]) for name in ("args", "context", "result", "reason", "progress")}
-"""The fields whose text may be stored out of line, each with its field name in the job's hash of texts."""
+"""The fields whose text may be stored out of line, each with its field number as a string, as it appears in `Texts`."""
 _ARGS, _CONTEXT = _TEXTS["args"], _TEXTS["context"]
 STORED = tuple(name for name in FIELDS if name not in ("id", "held_by"))
 """The fields of `JobRow` that `Fields` has under the same name. A flag that is false is stored as nil."""
@@ -151,9 +157,9 @@ _FLAGS = [name for name, hint in get_type_hints(JobRow).items() if hint is bool]
 OPTIONS = {
     name: NUMBERS[name] for name in fields(Is.GIVEN) if name not in (*BASIC_FIELDS, "key", "key_waiting", "context", "sequence")
 }
-"""The fields of a new job that the Lua function `add_one` copies unchanged, each with its index in Lua."""
+"""The fields of a new job that the Lua function `add_one` copies unchanged, each with its field number."""
 _REPLACED = [NUMBERS[name] for name in fields(Is.REPLACED) if name not in _TEXTS]
-"""The Lua indexes of the fields, other than texts, that a job with `replace` overwrites in the existing job."""
+"""The numbers of the fields, other than texts, that a job with `replace` overwrites in the existing job."""
 _PAIR = b"\x92"
 """The MessagePack header of an array of two values."""
 _with_permits = msgpack.Decoder(tuple[JobReply, Permits]).decode
@@ -184,7 +190,7 @@ _encode = msgpack.Encoder().encode
 _MAX_EXACT = 2**53
 """Integers up to this value are exact in Lua, whose numbers are doubles."""
 _COMPLETION_VALUES = 17
-"""The number of values that `_encode_completion` returns at most. A completion's charges follow them."""
+"""The number of values that `_encode_completion` returns at most. A completion's charges and slack follow them."""
 _NO_RETRY = (None, None, None)
 """The [wait, excuse, looks] of a completion that ends its job."""
 _NO_ERROR = (None, None, None, None, None)
@@ -217,7 +223,10 @@ _is_basic = has_only(*BASIC_FIELDS)
 
 
 def is_plain(job: NewJob) -> bool:
-    """Return whether a job can take the fast path: it has only the basic fields, and no text that may go out of line."""
+    """Return whether a new job can be stored as a plain job.
+
+    Such a job has only the basic fields, arguments that are certain to fit inline, and a `run_at` that is exact in Lua.
+    """
     most_bytes = len(job.args) * (1 if job.args.isascii() else 4)
     return _is_basic(job) and most_bytes <= _MAX_INLINE and exact_digits(job.run_at) is None
 
@@ -233,10 +242,13 @@ def plain_item_group(job: NewJob) -> Group | None:
 
 
 def plain_header(job: NewJob) -> bytes:
-    """Return the packed leading fields of a plain job or item, without the array header."""
-    # These are the first eight of `Fields`. The zeros are `claim` and `excused`, and `plain` is true for a job without a
-    # context.
-    return _encode((job.task, job.queue, 0, 0, job.context is None, job.args, job.priority, job.max_attempts))[1:]
+    """Return the first eight of `Fields`, packed and without the array header.
+
+    The job is either plain, or an item that `plain_item_group` accepts.
+    """
+    claim = excused = 0
+    plain = job.context is None  # false for an item, which has a context
+    return _encode((job.task, job.queue, claim, excused, plain, job.args, job.priority, job.max_attempts))[1:]
 
 
 def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]], list[tuple[object, ...]]]:
@@ -246,8 +258,8 @@ def encode_jobs(jobs: Sequence[NewJob]) -> tuple[bytes, list[tuple[object, ...]]
     length of each job's `plain_header`, and the headers are joined in the same order. Otherwise each job is encoded
     individually, and there are no headers or groups.
     """
-    ids = {job.id for job in jobs}
-    if len(ids) < len(jobs) or not all(map(is_plain, jobs)):
+    distinct_ids = {job.id for job in jobs}
+    if len(distinct_ids) < len(jobs) or not all(map(is_plain, jobs)):
         return b"", [encode_job(job) for job in jobs], []
     groups: dict[tuple[object, ...], tuple[list[str], list[int], list[bytes]]] = {}
     for job in jobs:
@@ -268,13 +280,17 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
     """Encode one new job as a script argument."""
     head = (compact_id(job.id), job.task, job.queue, job.args, job.priority, job.run_at, job.delay, job.max_attempts)
     after = [(compact_id(link.parent), link.strict, link.output) for link in job.after] or None
+    # The `OPTIONS` that are set, by field number. An option that is `None` or `False` is not set.
     copied = {
         number: value for name, number in OPTIONS.items() if (value := getattr(job, name)) is not None and value is not False
     }
-    options = (job.expires, job.expires_at, job.replace and _REPLACED, job.max_delay, after, job.sequence, copied)
-    call = job.request
-    request = None if call is None else (call.key, call.digest, compact_id(call.first), call.position, REQUEST_SPAN)
-    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for, request)
+    fields_to_replace = job.replace and _REPLACED  # false for a job without `replace`
+    options = (job.expires, job.expires_at, fields_to_replace, job.max_delay, after, job.sequence, copied)
+    request = job.request
+    encoded_request = None
+    if request is not None:
+        encoded_request = (request.key, request.digest, compact_id(request.first), request.position, REQUEST_SPAN)
+    return (*head, job.key, job.key_waiting, job.context, exact_digits(job.run_at), *options, job.key_for, encoded_request)
 
 
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
@@ -289,6 +305,7 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
     for end in completions:
         outcome = end.outcome
         if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
+            # This completion is not a simple success.
             values = _encode_completion(end)
             if end.charges or end.slack:
                 padding = [None] * (_COMPLETION_VALUES - len(values))
@@ -305,15 +322,18 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
 
 
 def _encode_completion(end: Completion) -> tuple[object, ...]:
-    """Return [id, claim, outcome, took, keep, wait, excuse, looks, reason, result, type, message, trace, keeps start, listens].
+    """Return the values of a completion, in the order below. Values at the end may be omitted if they are not set.
 
-    A continuation and a cause follow these. Values at the end are omitted if they are not set.
+    - id, claim, outcome, took, keep. `keep` is always true for a job that runs again.
+    - wait, excuse, looks. `excuse` is 1 if the claim uses no attempt. `looks` is `Released.looks`.
+    - reason, result, type, message, trace.
+    - keeps start, listens, continuation, cause. `keeps start` is whether an at-most-once job still counts as started.
     """
     outcome = end.outcome
     head = (compact_id(end.id), end.claim)
     match outcome:
-        case Succeeded(result, dropped):
-            return (*head, "succeeded", end.took, end.keep, *_NO_RETRY, dropped and storable(dropped), result)
+        case Succeeded(result, why_dropped):
+            return (*head, "succeeded", end.took, end.keep, *_NO_RETRY, why_dropped and storable(why_dropped), result)
         case Failed(failure, _, cause):
             return (*head, "failed", end.took, end.keep, *_NO_RETRY, *_failure_fields(failure, cause))
         case Cancelled(reason):
@@ -483,8 +503,8 @@ def _text(value: str | bool | None, field: str, texts: Texts) -> str | None:
     """Return a text field, whether it is stored inline or out of line."""
     if not isinstance(value, bool):
         return value
-    kept = texts or ()
-    return next((kept[at + 1] for at in range(0, len(kept), 2) if kept[at] == field), None)
+    flat = texts or ()
+    return next((flat[at + 1] for at in range(0, len(flat), 2) if flat[at] == field), None)
 
 
 def attempts(packed: Sequence[bytes], causes: str | bytes | None) -> list[AttemptRow]:
@@ -587,9 +607,11 @@ def key_holders(reply: bytes) -> Iterable[tuple[int, str]]:
 def tasks(reply: bytes) -> list[TaskRow]:
     """Decode the declared defaults of tasks, sorted by name."""
     rows = []
-    for name, defaults, expires, once, kept, calls in sorted(_tasks(reply)):
+    for name, defaults, expires, once, retention_json, calls_json in sorted(_tasks(reply)):
         queue, priority, max_attempts = known(defaults, _Task)
-        rows.append(TaskRow(name, queue, priority, max_attempts, expires, once, retention(kept), json.decode(calls)))
+        rows.append(
+            TaskRow(name, queue, priority, max_attempts, expires, once, retention(retention_json), json.decode(calls_json))
+        )
     return rows
 
 

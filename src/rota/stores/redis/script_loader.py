@@ -54,7 +54,7 @@ The blocks that only a stage needs are placed just before it, so a call that ret
 _CALL = re.compile(r"\bcall\((?:'([A-Z]+)')?")
 """Matches a call of a command, and its name if that is a literal."""
 _GUARDS = frozenset({"lock_error", "oom_bypass"})
-"""The prelude names that every script gets, unless one of its flags leaves them out."""
+"""The guards, each by the name that its block defines. A script gets every guard that its flags do not leave out."""
 _FLAGS = {"none": (), "read-only": _GUARDS, "skips-transfer-lock": ("lock_error",), "allocates-memory": ("oom_bypass",)}
 """The flags that a script may declare in its first line, each with the guards that it leaves out."""
 
@@ -120,7 +120,8 @@ def _inline_constants(text: str) -> str:
     for names, defined in _CONSTANTS.findall(text):
         expressions = [value if value.isdigit() else f"({value})" for value in _VALUE.findall(defined)]
         values.update(zip(names.split(", "), expressions, strict=True))
-    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), _CONSTANTS.sub("\n", text))
+    without_definitions = _CONSTANTS.sub("\n", text)
+    return _CONSTANT.sub(lambda found: values.get(found[0], found[0]), without_definitions)
 
 
 def _prelude_for(text: str, guards: frozenset[str]) -> list[str]:
@@ -175,10 +176,11 @@ def load_command(script: Script) -> bytes:
 def evalsha_prefix(script: Script, base: bytes, argument_count: int) -> bytes:
     """Return the start of a script's EVALSHA command, to be followed by `argument_count` arguments.
 
-    The key base carries the hash tag by which a cluster routes the call.
+    `base` is the start of every key of the store, and the only key that the command declares. It contains the hash tag by which
+    a cluster routes the call.
     """
-    own = bulk_strings(b"EVALSHA", script.digest, b"1", base)
-    return b"*%d\r\n%b" % (4 + argument_count, own)
+    first_four = bulk_strings(b"EVALSHA", script.digest, b"1", base)
+    return b"*%d\r\n%b" % (4 + argument_count, first_four)
 
 
 def command(*arguments: bytes) -> bytes:

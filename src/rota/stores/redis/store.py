@@ -86,7 +86,8 @@ def open_redis(
 
     `valkey://` is a synonym. `rediss://` and `valkeys://` use TLS, `unix:///path/to/socket?db=0` uses a Unix socket, and
     `redis+sentinel://host:26379,host:26379/service/0` (or `rediss+sentinel://`) finds the primary through Sentinels.
-    `redis+cluster://host:7000,host:7000` (or `rediss+cluster://`) follows the store through a cluster, given any of its nodes.
+    `redis+cluster://host:7000,host:7000` (or `rediss+cluster://`) names any nodes of a cluster. Rota finds the node that has
+    the store's keys, and follows the keys if they move.
 
     Every key starts with `prefix` in braces. The prefix can also be set in the URL, and defaults to "rota". With
     `migrate=False`, an uninitialized store is an error.
@@ -192,8 +193,8 @@ class RedisStore(
     def claim(self, ask: ClaimRequest, now: Micros | None = None) -> list[Claimed]:
         while True:
             result = self.finish(ask.worker, [], ask, now)
-            # One script steps over a bounded number of skipped jobs. A `next_in` of 0 means that more remain, so the claim is
-            # repeated.
+            # One script steps over a bounded number of the jobs that `ask.skip_tasks` excludes. A `next_in` of 0 means that
+            # more such jobs remain, so the claim is repeated.
             if result.claimed or not ask.skip_tasks or result.next_in != 0:
                 return result.claimed
 
@@ -203,13 +204,14 @@ class RedisStore(
         return finish_result(ends, self._ready().run("finish_and_claim", *finish_arguments(worker, ends, ask), now=now))
 
     def finish_after(self, worker: str, ends: Sequence[Completion], now: Micros | None = None) -> Settled:
-        """Record outcomes. In the result, `done` lists the jobs that had already succeeded.
+        """Record outcomes, as `finish` does.
 
-        `open` is always empty, because Redis never joins a task's transaction.
+        In the result, `counted` has the jobs whose outcome was accepted. `done` has those of the other jobs whose attempt had
+        already succeeded. `open` is always empty, because Redis never joins a task's transaction.
         """
         counted = self.finish(worker, ends, None, now).counted
-        rest = [end for end in ends if end.id not in counted]
-        done = frozenset(end.id for end in rest if has_succeeded(self, worker, end.id, end.claim))
+        not_counted = [end for end in ends if end.id not in counted]
+        done = frozenset(end.id for end in not_counted if has_succeeded(self, worker, end.id, end.claim))
         return Settled(done=done, counted=counted, open=frozenset())
 
     def promote(self, limit: int, now: Micros | None = None) -> Promoted:

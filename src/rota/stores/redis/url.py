@@ -132,6 +132,7 @@ def _has_misplaced_password(found: re.Match[str]) -> bool:
     """Return whether a part of the URL that messages show may contain a password."""
     path = found["path"] or ""
     parameters = (found["query"] or "").split("&")
+    # No message shows the value of these two: `_shown` drops `sentinel_password`, and `_query` rejects `password`.
     shown_parameters = [part for part in parameters if not part.startswith(("sentinel_password=", "password="))]
     if any(map(has_password_setting, (found["user"] or "", found["where"], path, *shown_parameters))):
         return True
@@ -142,10 +143,11 @@ def _query(text: str) -> dict[str, str]:
     query: dict[str, str] = {}
     for part in filter(None, text.split("&")):
         name, _, value = part.partition("=")
+        is_unknown = name not in (*_PARAMETERS, *_TLS, *_KEYWORDS, "password")
         # If a password has an unescaped ? or &, the rest of the password looks like an unknown parameter. An "@" in the query
         # or an earlier `sentinel_password` suggests that case. The name may then be secret, so raise the error that does not
         # quote it.
-        if name not in (*_PARAMETERS, *_TLS, *_KEYWORDS, "password") and ("@" in text or "sentinel_password" in query):
+        if is_unknown and ("@" in text or "sentinel_password" in query):
             _raise_malformed()
         if name in _KEYWORDS:
             keyword = "reply_timeout" if name == "timeout" else name

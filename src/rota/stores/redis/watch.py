@@ -18,7 +18,8 @@ _decode_ids = msgpack.Decoder(list[str]).decode
 class RedisWatch:
     """A `JobWatch` that subscribes to one channel per job.
 
-    It also marks each job as awaited, in the way that a follower marks its parent. The end of an awaited job is published.
+    A message is published on a job's channel when the job finishes, but only if the job is marked as awaited. `add` therefore
+    sets that mark, in the way that a follower marks its parent.
     """
 
     def __init__(self, client: Client) -> None:
@@ -53,7 +54,7 @@ class RedisWatch:
         self._subscriber.close()
 
     def _request(self, name: bytes, ids: Collection[str]) -> None:
-        """Subscribe or unsubscribe, and wait for the reply for each channel."""
+        """Send the subscribe or unsubscribe command `name` for these jobs, and wait for each channel's confirmation."""
         with self._client.connections.errors:
             for batch in batched(ids):
                 self._subscriber.send(command(name, *(self._client.key(f"ring:job:{records.compact_id(id)}") for id in batch)))
@@ -69,5 +70,6 @@ class RedisWatch:
         if kind in MESSAGES:
             self._finished.append(id)
         elif kind == b"sunsubscribe" and id in self._subscribed:
+            # This watch did not unsubscribe. A cluster node ended the subscription, because the store's slot has moved.
             raise self._client.subscription_ended()
         return kind

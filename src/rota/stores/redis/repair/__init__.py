@@ -3,6 +3,10 @@
 Indexes, counters and limit state are derived from the jobs, so they can all be rebuilt. A job whose own key was deleted is
 lost, and its remaining data is removed.
 
+A *step* is a bounded amount of work, such as one page of an index. A *round* is the sequence of steps that repairs the jobs,
+the indexes and the counters once. One process at a time *owns* the repair. Another process takes over if the owner stops
+renewing its ownership.
+
 Repair exists because Redis, unlike a SQL database, can lose single keys, and a job that is missing from an index would never
 run. The server's `noeviction` policy prevents the usual cause. This module gets bug fixes but no new features.
 """
@@ -46,7 +50,7 @@ _ids = msgpack.Decoder(list[str]).decode
 
 
 Counted = tuple[str, str, int, int]
-"""[queue, task, before, counted]: a state's counter when the recount began, and the recounted number."""
+"""[queue, task, before, counted] for one counter: its value when the recount began, and the recounted number of jobs."""
 
 
 class Repair:
@@ -98,7 +102,10 @@ class Repair:
             self._lock.release()
 
     def _rounds(self) -> Iterator[RepairProgress]:
-        """Run rounds until no damage is left or another process takes over. Ownership is renewed between batches of steps."""
+        """Run up to `_TRIES` rounds, until no damage is left or another process takes over.
+
+        Ownership is renewed between batches of steps.
+        """
         for _ in range(_TRIES):
             acquired = self._acquire()
             steps = self._round()
@@ -108,11 +115,11 @@ class Repair:
                     yield last_step
                 if last_step is None:  # the round has ended
                     break
-                if not last_step.done:
+                if not last_step.done:  # a round's final step gives up the ownership, which leaves nothing to renew
                     acquired = self._acquire()
-            if acquired is None:
+            if acquired is None:  # another process owns the repair
                 yield RepairProgress(by_another=True)
-            if not acquired:
+            if not acquired:  # another process owns the repair, or there is no damage
                 return
 
     def _acquire(self) -> bool | None:
@@ -127,7 +134,8 @@ class Repair:
 
     def _round(self) -> Iterator[RepairProgress]:
         """Repair the jobs, the indexes and the counters once, and yield after each step."""
-        # The argument is `ended`: `False` begins or resumes a repair, and `True` ends it.
+        # Given `False`, `repair.lua` begins a repair or resumes an interrupted one. It returns the id to continue after, and
+        # the number of jobs that the interrupted repair has found to exist.
         after, seen, _, _ = _progress(self._run("repair", False))
         total = self._total()
         while True:
@@ -138,9 +146,10 @@ class Repair:
                 break
         yield from self._report(RepairPhase.FINDERS, self._repair_indexes())
         yield from self._report(RepairPhase.NUMBERS, self._repair_counters())
-        _, _, missing, found = _progress(self._run("repair", True))
+        # Given `True`, `repair.lua` ends the repair.
+        _, _, missing, reindexed = _progress(self._run("repair", True))
         total = self._total()
-        yield RepairProgress(RepairPhase.NUMBERS, total, total, missing, found, done=True)
+        yield RepairProgress(RepairPhase.NUMBERS, total, total, gone=missing, found=reindexed, done=True)
 
     def _report(self, phase: RepairPhase, step_sizes: Iterator[int]) -> Iterator[RepairProgress]:
         """Yield progress, given the approximate number of jobs that each step examined."""
@@ -159,13 +168,14 @@ class Repair:
 
         Only the state indexes add to the progress. The other steps yield 0.
         """
-        versions = [("ZSCAN", f"version_group:{group}") for group in names(self._client, "version_groups")]
-        for kind, name in (("ZSCAN", "keyed"), ("HSCAN", "keys"), *versions):
-            for _ in self._scan_index(kind, name):
+        version_indexes = [("ZSCAN", f"version_group:{group}") for group in names(self._client, "version_groups")]
+        unique_key_indexes = (("ZSCAN", "keyed"), ("HSCAN", "keys"))
+        for scan_command, key in (*unique_key_indexes, *version_indexes):
+            for _ in self._scan_index(scan_command, key):
                 yield 0
         for state in State:
-            for kind, name in self._indexes(state):
-                yield from self._scan_index(kind, name)
+            for scan_command, key in self._indexes(state):
+                yield from self._scan_index(scan_command, key)
         for waitlist_kind in ("queued", "held"):
             for batch in batched(names(self._client, waitlist_kind), _STEP_SIZE):
                 self._run("repair_waitlists", waitlist_kind, batch)
@@ -179,6 +189,7 @@ class Repair:
             yield 0
 
     def _scan_index(self, kind: str, name: str) -> Iterator[int]:
+        """Remove the stale entries of the index with the key `name`, and yield each step's size. `kind` is the scan command."""
         cursor = "0"
         while True:
             cursor = _cursor(self._run("repair_index", kind, name, cursor, _STEP_SIZE))
@@ -198,51 +209,55 @@ class Repair:
             yield from (("ZSCAN", key) for _, key in waitlists(self._client, state.value, names(self._client, state.value)))
 
     def _count(self, state: State) -> Iterator[int]:
-        """Recount the jobs in a state, and yield the number that each step has counted.
+        """Recount the jobs in a state and correct its counters. Yield the number of jobs that each step has counted.
 
         The recount is repeated if the counters still differ from the indexes, as happens when jobs change meanwhile. A later
         check finds any error that remains after `_TRIES` recounts.
         """
         for _ in range(_TRIES):
-            stored, began = counters(self._client, self._now)
-            before = {group: number for group, number in stored.items() if group.state is state}
+            all_counters, began_at = counters(self._client, self._now)
+            before = {group: number for group, number in all_counters.items() if group.state is state}
             counted: Counter[Group] = Counter()
-            for kind, name in self._indexes(state):
+            for scan_command, key in self._indexes(state):
                 cursor = "0"
                 while True:
-                    cursor, rows = _recounted(self._run("repair_recount", kind, name, cursor, _STEP_SIZE, began))
-                    here = {Group(queue, task, state): number for queue, task, number in rows}
-                    counted.update(here)
-                    yield sum(here.values())
+                    cursor, rows = _recounted(self._run("repair_recount", scan_command, key, cursor, _STEP_SIZE, began_at))
+                    counted_in_step = {Group(queue, task, state): number for queue, task, number in rows}
+                    counted.update(counted_in_step)
+                    yield sum(counted_in_step.values())
                     if cursor == "0":
                         break
             groups = [
                 (group.queue, group.task, before.get(group, 0), counted[group]) for group in before.keys() | counted.keys()
             ]
-            if self._fix_counters(state, groups, len(stored)) == 0:
+            remaining_error = self._fix_counters(state, groups, counter_count=len(all_counters))
+            if remaining_error == 0:
                 return
 
     def _fix_counters(self, state: State, groups: Sequence[Counted], counter_count: int) -> int:
         """Store the recounted numbers if they are more accurate, and return the remaining error in jobs.
 
-        The update is atomic if there are few counters (over all states) and few waitlists. Otherwise it runs in batches.
+        The error is the difference between the sum of the state's counters and the size of its indexes. `counter_count` is the
+        number of counters in all states. The update is atomic if there are few counters and few waitlists. Otherwise it runs in
+        batches.
         """
         waitlist_names = names(self._client, state.value) if state in (State.QUEUED, State.HELD) else []
         if max(counter_count, len(groups), len(waitlist_names)) <= _STEP_SIZE:
             return _number(self._run("repair_counts", state.value, groups))
         # The code below applies the rule of `repair_counts.lua` in several calls: the changes are stored only if they bring the
-        # sum of the counters closer to the size of the indexes. Given `None`, `index_sizes` counts the whole state.
+        # sum of the counters closer to the size of the indexes.
+        # A state without waitlists gets the single batch `None`, for which `index_sizes.lua` counts the whole state.
         batches: Sequence[list[str] | None] = list(batched(waitlist_names, _STEP_SIZE)) or [None]
-        indexed = sum(_number(self._run("index_sizes", state.value, batch)) for batch in batches)
-        current, _ = counters(self._client, self._now)
-        stored = sum(number for group, number in current.items() if group.state is state)
+        index_size = sum(_number(self._run("index_sizes", state.value, batch)) for batch in batches)
+        all_counters, _ = counters(self._client, self._now)
+        old_sum = sum(number for group, number in all_counters.items() if group.state is state)
         changes = [(queue, task, counted - before) for queue, task, before, counted in groups if counted != before]
-        corrected = stored + sum(by for _, _, by in changes)
-        if corrected != indexed and abs(corrected - indexed) >= abs(stored - indexed):
-            return abs(stored - indexed)
+        new_sum = old_sum + sum(by for _, _, by in changes)
+        if new_sum != index_size and abs(new_sum - index_size) >= abs(old_sum - index_size):
+            return abs(old_sum - index_size)
         for batch in batched(changes, _STEP_SIZE):
             self._run("adjust_counts", state.value, batch)
-        return abs(corrected - indexed)
+        return abs(new_sum - index_size)
 
     def _repair_partitions(self) -> Iterator[None]:
         """Recompute the held counts of all partitions and then their running counts, and yield after each step."""
@@ -260,15 +275,15 @@ class Repair:
 
 def warning(client: Client, now: Micros) -> str | None:
     """Return a health warning if keys are missing or were repaired within the last day."""
-    found = client.send(b"HMGET", client.key("damage"), b"since", b"mended", b"gone", b"found")
-    assert isinstance(found, list)
-    since, repaired, missing, recovered = found
-    if since is not None:
+    reply = client.send(b"HMGET", client.key("damage"), b"since", b"mended", b"gone", b"found")
+    assert isinstance(reply, list)
+    damaged_since, repaired_at, missing, recovered = reply
+    if damaged_since is not None:
         return (
             "keys of this store were deleted, by hand or by the server: a worker repairs the rest within minutes, and "
             "`rota purge` does so immediately"
         )
-    if repaired is not None and now - int(repaired) < _DAY:
+    if repaired_at is not None and now - int(repaired_at) < _DAY:
         return (
             f"keys of this store were deleted, by hand or by the server: {int(missing)} jobs were lost, {int(recovered)} "
             "were recovered, and the rest was repaired; this warning is shown for a day"

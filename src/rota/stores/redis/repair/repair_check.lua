@@ -7,7 +7,9 @@
 
 local repairer = input[2]
 local STATES = {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}
-local MAX_CHECKED = 500 -- waitlist names, partitions and running jobs are verified only up to this many
+-- A check is skipped if it would read more than MAX_CHECKED waitlist names, partitions, workers or running jobs, or more than
+-- twice that many counters.
+local MAX_CHECKED = 500
 local SAMPLE = 100 -- jobs sampled to check that they exist and are indexed
 -- Another process takes over once the repairer has not been seen for REPAIRER_TIMEOUT. A finished repair is reported for a DAY.
 local REPAIRER_TIMEOUT, DAY = 180000000, 86400000000
@@ -76,6 +78,8 @@ local function partitions_match()
   return not has_unlisted_partition and held == count_in_state('held')
 end
 
+-- `seen_by` is the process that owns the repair, and `seen` is when it last renewed its ownership. `repairer` is the caller.
+-- The checks run only if no damage is known yet.
 local since, seen_by, seen, repaired = unpack(call('HMGET', DAMAGE, 'since', 'mender', 'seen', 'mended'))
 if not since then
   if repaired and now - repaired > DAY then call('DEL', DAMAGE) end

@@ -30,7 +30,7 @@ local function repair_job(id, job, packed)
   end
   if job[FAIR] and (state == 'queued' or state == 'held') then Turns.join(Turns.band(job), job[FAIR], job[DUE], id) end
   if not is_in_waiting_indexes(id, job) then
-    -- `true` means that the job is waiting, so it is added to its version group.
+    -- Only a waiting job gets here. The argument `true` makes `index_version` add the job to its version group.
     if job[TASK_VERSION] then index_version(id, job, true) end
     if job[EXPIRES] then add(EXPIRING, job[EXPIRES], id) end
     if job[BATCH] then add(items_key(job[BATCH], job[CLAIM] - job[EXCUSED]), job[DUE], id) end
@@ -57,8 +57,9 @@ for _, id in ipairs(ids) do
   end
 end
 flush()
--- `state_index` has entered the waitlist of every queued or held job in `waitlists`, through `waitlist_key`. Register each
--- waitlist again in the sets of priorities and names, which may have been deleted too.
+-- The table `waitlists` now has the waitlists of the queued and held jobs that were examined, because `state_index` calls
+-- `waitlist_key`, which adds to that table. Register each waitlist again in the sets of priorities and names, which may have
+-- been deleted too.
 for key, each in pairs(waitlists) do
   if call('EXISTS', key) == 1 then
     call('ZADD', base .. ':' .. each.kind .. ':priorities:' .. each.name, each.priority, each.priority)

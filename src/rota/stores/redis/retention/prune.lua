@@ -1,36 +1,41 @@
 -- flags: none
 -- Delete jobs that reached a final state more than `age` ago. The script has two modes. In both, it skips the first `offset`
--- jobs, which earlier calls have left in place, and examines the next `limit`.
+-- jobs, which earlier calls have left in place, and examines the next `limit`. It never deletes a *halted* job, which is a
+-- failed job that halts its sequence.
 --
 -- Without a rule: [now, state, age, limit, offset]. All examined jobs are deleted, except halted jobs. Returns the number of
 -- deleted jobs, whether there may be more, and the number of halted jobs that were passed over.
 --
--- With a `PruneRule`: [now, state, age, limit, offset, since, tasks, others, dry run, most]. The script examines jobs that
--- finished at or after `since`, and deletes up to `most` jobs that the rule selects. Returns the number of deleted jobs,
--- whether there may be more, the finish time that was reached, and how many jobs with exactly that time were left in place. The
--- last two values are the next call's `since` and `offset`.
+-- With a `PruneRule`: [now, state, age, limit, offset, since, tasks, others, dry run, most]. The rule selects the jobs of the
+-- tasks in the set `tasks`. If `others` is true, it selects the jobs of all other tasks instead. The script examines jobs that
+-- finished at or after `since`, and deletes up to `most` jobs that the rule selects. A dry run deletes nothing, but counts the
+-- selected jobs as deleted. Returns the number of deleted jobs, whether there may be more, the finish time that was reached,
+-- and how many jobs with exactly that time were left in place. The last two values are the next call's `since` and `offset`.
 
 local state, age, limit, offset, since, tasks, others, dry_run, most = unpack(input, 2, 10)
 local has_rule = tasks ~= nil
 local key = finished_key(state)
 local ids = call('ZRANGEBYSCORE', key, since or '-inf', exclusive_bound(now - age), 'LIMIT', offset, limit)
-local reached = since
+local reached = since -- with a rule: the finish time at which the next call starts
 if since and #ids > 0 then reached = tonumber(call('ZSCORE', key, ids[#ids])) end
 
 local deleted = 0
 local plain_ids, plain_keys = {}, {} -- the jobs that are deleted together at the end
+-- The state's index is updated at the end. Without a rule, the whole page is removed from the index and the halted jobs are put
+-- back. With a rule, single ids are removed.
 local halted = {} -- without a rule: the jobs to put back into the index
 local gone = {} -- with a rule: the ids to remove from the index
 local tied = 0 -- with a rule: how many jobs stay that finished at `reached`
 
--- The rule selects the jobs of its tasks, or with `others` those of all other tasks. It never selects a halted job.
+-- Return whether the rule selects a job. It never selects a halted job.
 local function rule_selects(job)
   local is_listed = tasks[job[TASK]] or false
   return is_listed ~= others and not Links.is_halted(job)
 end
 
 fetch(ids)
--- If none of these jobs has followers, one command here saves `Links.keep_outcome` a check for each job.
+-- `Links.keep_outcome` looks for the followers of each deleted job, unless the prelude's `may_be_followed` is false. One
+-- command here finds out whether any job of the page has followers.
 local followers_keys = {}
 for number, id in ipairs(ids) do followers_keys[number] = Links.followers_key(id) end
 if #ids > 0 and call('EXISTS', unpack(followers_keys)) == 0 then may_be_followed = false end
@@ -43,6 +48,8 @@ for _, id in ipairs(ids) do
   end
   local job = load(id)
   local selected = has_rule and job and rule_selects(job)
+  -- `stays` is for a rule only: the id stays in the index in a dry run, or if its job exists and is not selected. Without a
+  -- rule, `stays` is false even for a halted job, which has its own branch below.
   local stays = has_rule and (dry_run or (job and not selected))
   if has_rule and not stays then gone[#gone + 1] = id end
   if stays then
@@ -53,7 +60,7 @@ for _, id in ipairs(ids) do
     drop_missing(id)
   elseif Links.is_halted(job) then
     halted[#halted + 1] = {id = id, finished_at = job[FINISHED]}
-  elseif job[STATE] == state then
+  elseif job[STATE] == state then -- otherwise the index entry is stale, and only that entry is removed
     if job[PLAIN] and job[CLAIM] == 1 then
       -- A plain job with one claim has no attempt records, texts or links, so one command deletes all such jobs.
       Links.keep_outcome(id, job[TASK], state, job[RESULT], job[REASON])

@@ -26,6 +26,7 @@ _pruned_tasks = msgpack.Decoder(tuple[int, bool, Micros, int]).decode
 class RedisRetention(RedisFeature):
     _repair: Repair
     _maintain_by = 0.0
+    """The monotonic time at which maintenance is due even if pruning is behind."""
 
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:
         deleted = transitions.prune(self._ready(), ages, limit, now)
@@ -57,12 +58,13 @@ class RedisRetention(RedisFeature):
         dry_run: bool = False,
         out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
-        tasks = dict.fromkeys(rule.tasks, True)  # a set, as Lua has them
+        tasks = dict.fromkeys(rule.tasks, True)  # in Lua, a set is a table whose values are true
         total = offset = 0
         more = True
         while more and total < limit:
-            terms = (since, tasks, rule.others, dry_run, limit - total)
-            reply = self._ready().run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *terms, now=now)
+            rule_arguments = (since, tasks, rule.others, dry_run, limit - total)
+            reply = self._ready().run("prune", rule.state.value, rule.age, MAX_PER_SCRIPT, offset, *rule_arguments, now=now)
+            # The next call continues at the finish time `since`, after the first `offset` jobs with that time.
             count, more, since, offset = _pruned_tasks(reply)
             total += count
             if out_of_time and out_of_time():

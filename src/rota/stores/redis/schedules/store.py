@@ -1,4 +1,8 @@
-"""Schedules in Redis. Updates are compare-and-swap, and a scheduled run's job is inserted atomically with its update."""
+"""Schedules in Redis. Updates are compare-and-swap, and a scheduled run's job is inserted atomically with its update.
+
+There are two kinds of schedule. A *declared* schedule is defined in the workers' code, and Redis has only its `ScheduleRow`. A
+*stored* schedule is kept whole, as a text that consists of its revision and its JSON. Every change gives it a new revision.
+"""
 
 from __future__ import annotations
 
@@ -55,24 +59,26 @@ class RedisSchedules(RedisFeature):
         client = self._ready()
         # Read, change and write back. If another process changes the schedule meanwhile, the write fails and the loop repeats.
         while True:
-            at, declared, text = _found(client.run("find_schedule", _field(key), now=now))
-            before = ScheduleRecords(declared, next(iter(_decoded([text])), None))
-            after = change(before, at)
-            action = _stored_action(text is not None, before.stored, after.stored)
-            stored = None
-            if after.stored is not None and action == "put":
-                stored = (*_entry(revised(after.stored)), _layout(after.stored))
-            keeps_declared = after.declared == declared
-            if action == "keep" and keeps_declared:
+            current_time, old_declared, stored_text = _found(client.run("find_schedule", _field(key), now=now))
+            before = ScheduleRecords(declared=old_declared, stored=next(iter(_decoded([stored_text])), None))
+            after = change(before, current_time)
+            stored_action = _stored_action(exists=stored_text is not None, before=before.stored, after=after.stored)
+            new_stored = None
+            if after.stored is not None and stored_action == "put":
+                new_stored = (*_entry(revised(after.stored)), _layout(after.stored))
+            keeps_declared = after.declared == old_declared
+            if stored_action == "keep" and keeps_declared:
                 return False
-            revision = None if text is None else text[:_REVISION_LENGTH]
+            old_revision = None if stored_text is None else stored_text[:_REVISION_LENGTH]
             # Unlike `change_schedule.lua`, `delete_schedule.lua` runs even at the server's memory limit.
-            if action == "delete" and keeps_declared:
-                reply = client.run("delete_schedule", _field(key), revision, now=now)
+            if stored_action == "delete" and keeps_declared:
+                reply = client.run("delete_schedule", _field(key), old_revision, now=now)
             else:
-                new = None if keeps_declared else after.declared
-                purge = declared is not None and after.declared is None
-                reply = client.run("change_schedule", _field(key), revision, action, stored, declared, new, purge, now=now)
+                new_declared = None if keeps_declared else after.declared
+                deletes_declared = old_declared is not None and after.declared is None
+                stored_change = (old_revision, stored_action, new_stored)
+                declared_change = (old_declared, new_declared, deletes_declared)
+                reply = client.run("change_schedule", _field(key), *stored_change, *declared_change, now=now)
             if msgpack.decode(reply, type=bool):
                 return True
 
@@ -147,10 +153,12 @@ def _encode_run(run: ScheduledRun) -> tuple[object, ...]:
 
 
 def _inserted(job: NewJob, holder: str | None) -> Inserted:
+    """Return the result of inserting a job. `holder` is the id of another job that holds the job's unique key, if any."""
     return Inserted(job.id) if holder is None else Inserted(records.canonical_id(holder), existed=True)
 
 
 def _field(key: ScheduleKey) -> str:
+    """Return the hash field under which Redis keeps a schedule: its task and name, joined by NUL."""
     return "\0".join(key)
 
 
@@ -165,4 +173,5 @@ def _layout(schedule: StoredSchedule) -> int | None:
 
 
 def _decoded(texts: Iterable[str | bytes | bool | None]) -> list[StoredSchedule]:
+    """Decode the texts of stored schedules. `None` and `False` stand for a missing schedule, and are skipped."""
     return decode_all(text[_REVISION_LENGTH:] for text in texts if isinstance(text, str | bytes))

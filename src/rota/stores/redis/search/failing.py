@@ -27,7 +27,8 @@ _reply = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]
 
 
 def failures(client: Client, limit: int) -> list[FailedJob]:
-    found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages
+    """Return the latest `limit` failed jobs."""
+    found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages, so that a job may be read twice
     for offset in range(0, limit, MAX_PER_SCRIPT):
         step = min(limit - offset, MAX_PER_SCRIPT)
         examined, jobs = _read(client, "failures", offset, step, _MAX_BYTES)
@@ -53,12 +54,16 @@ def failures_of(client: Client, tasks: Sequence[str], queue: str | None, each: i
 
 
 def retrying(client: Client, limit: int) -> list[FailedJob]:
-    jobs, is_whole = _retrying(client, max(limit, MAX_PER_SCRIPT), None)
+    """Return up to `limit` retrying jobs. The result is a `Partial` if some waiting jobs were not examined."""
+    jobs, is_whole = _retrying(client, most=max(limit, MAX_PER_SCRIPT), queue=None)
     return jobs[:limit] if is_whole else Partial(jobs[:limit])
 
 
 def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
-    jobs, is_whole = _retrying(client, _MAX_EXAMINED, queue, dict.fromkeys(tasks, True), queue)
+    """Return up to `each` retrying jobs of every task. The result is a `Partial` if some waiting jobs were not examined."""
+    # The script must test the queue too, because the index of scheduled jobs covers all queues.
+    selection = (dict.fromkeys(tasks, True), queue)
+    jobs, is_whole = _retrying(client, _MAX_EXAMINED, queue, *selection)
     kept = list(_within(jobs, Counter(), each))
     return kept if is_whole else Partial(kept)
 
@@ -66,8 +71,9 @@ def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: i
 def _retrying(client: Client, most: int, queue: str | None, *selection: object) -> tuple[list[FailedJob], bool]:
     """Return the retrying jobs, and whether every waiting job was examined.
 
-    This examines the first `most` scheduled jobs, and the first `most` queued or held jobs of `queue` (`None`: of all queues).
-    `selection` is the optional `tasks` and `queue` of `retrying.lua`.
+    This examines the first `most` scheduled jobs of all queues, and the first `most` queued or held jobs of `queue` (`None`: of
+    all queues). `selection` restricts which of those jobs are returned. It is either empty, or the arguments `tasks` and
+    `queue` of `retrying.lua`.
     """
     ids: set[str] = set()
     is_whole = True
@@ -93,6 +99,7 @@ def _within(jobs: Iterable[FailedJob], counts: Counter[str], each: int) -> Itera
 
 
 def _read(client: Client, script_name: str, *arguments: object) -> tuple[int, list[FailedJob]]:
+    """Run `failures.lua` or `retrying.lua`, and return the number of ids that it examined and the jobs that it selected."""
     examined, rows = _reply(client.run(script_name, *arguments))
     return examined, [
         FailedJob(canonical_id(id), task, queue, at, kind, error[:MAX_ERROR_LENGTH])

@@ -1,9 +1,9 @@
 """Finds jobs by filter, in steps that each block the server for a few milliseconds at most.
 
-Three strategies give the same result:
+Three strategies give the same result. `find` tries those that suit the filter, in this order:
 
+- `_find_by_state` reads small state indexes whole, in one step.
 - `_scan` scans all jobs, newest first. It is fast when many jobs match.
-- `_find_by_state` reads small state indexes in one step.
 - `_scan_by_state` scans a state index in steps. It suits an index that is large, but much smaller than the store.
 
 Unique keys have their own index.
@@ -65,21 +65,23 @@ def find(client: Client, which: Filter, limit: int, before: str | None, cut: int
     """
     if limit <= 0:
         return []
-    start = None if before is None else records.compact_id(before)
+    compact_before = None if before is None else records.compact_id(before)
     # Every job matches an empty filter, and for a unique key `find.lua` scans the key index. Neither needs the state indexes.
     if which.key is not None or which == Filter():
-        return _scan(client, which, limit, start, cut).rows
-    indexed = _find_by_state(client, which, limit, start, cut)
+        return _scan(client, which, limit, compact_before, cut).rows
+    indexed = _find_by_state(client, which, limit, compact_before, cut)
     if indexed.rows is not None:
         return indexed.rows
-    if start is None and indexed.matching is not None and which.worker is None:
+    # `indexed.matching` ignores `before` and the filter's worker. Without those two, it is the number of jobs that match.
+    if compact_before is None and indexed.matching is not None and which.worker is None:
         limit = min(limit, indexed.matching)  # avoids scanning for more jobs than exist
     # `_scan_by_state` handles exactly one state, which must not be `held`. The choice below also needs the size of its index.
     if indexed.size is None or len(which.states) != 1 or State.HELD in which.states:
-        return _scan(client, which, limit, start, cut).rows
-    # Scan all jobs for about as long as a scan of the state's index would take, and then change to that index.
+        return _scan(client, which, limit, compact_before, cut).rows
+    # Scan all jobs for about as long as a scan of the state's index would take, and then change to that index. If the filter
+    # tests only the state, the scan of the index reads only ids, and so takes less time.
     max_scanned = indexed.size if _needs_decoding(which) else indexed.size // _ID_SPEEDUP
-    scan = _scan(client, which, limit, start, cut, max_scanned)
+    scan = _scan(client, which, limit, compact_before, cut, max_scanned)
     if scan.before is None:
         return scan.rows
     return scan.rows + _scan_by_state(client, which, limit - len(scan.rows), scan.before, cut)
@@ -123,7 +125,10 @@ def _scan(
 
 
 def _find_by_state(client: Client, which: Filter, limit: int, before: str | None, cut: int | None) -> IndexResult:
-    """Read the state indexes in one step, if they are small enough."""
+    """Read the state indexes in one step, if they are small enough.
+
+    If `_MAX_REPLY_BYTES` truncates the reply, the step is repeated for the older jobs.
+    """
     rows: list[JobRow] = []
     while True:
         reply = client.run(
@@ -162,15 +167,16 @@ def _newest(client: Client, which: Filter, limit: int, before: str) -> list[str]
     The indexes are not in id order, so they are scanned completely.
     """
     [state] = which.states
-    kind = "HSCAN" if state is State.RUNNING else "ZSCAN"
+    scan_command = "HSCAN" if state is State.RUNNING else "ZSCAN"
     kept: list[str] = []
     floor: str | None = None
     for keys in batched(_indexes(client, which)):
         # The position in `keys` at which the script continues. Lua counts from one.
-        at: int | None = 1
+        key_number: int | None = 1
         cursor = "0"
-        while at is not None:
-            at, cursor, ids = _scan_reply(client.run("scan_by_state", _filter(which), kind, keys, at, cursor, before, floor))
+        while key_number is not None:
+            reply = client.run("scan_by_state", _filter(which), scan_command, keys, key_number, cursor, before, floor)
+            key_number, cursor, ids = _scan_reply(reply)
             kept += ids
             if len(kept) >= 2 * limit + MAX_PER_SCRIPT:
                 # Keep only the newest ids. No id below `floor` can be in the result, so the script leaves those out.

@@ -3,20 +3,21 @@
 -- preview_bytes].
 --
 -- The job counters show which states have matching jobs. The indexes of all those states are read in this one call, so a job
--- cannot be missed by changing state. The script gives up if there are more than `groups` counters, or if the indexes hold more
--- than `max_ids` ids.
+-- cannot be missed by changing state. `groups` is the most counters that the script may read, and `max_ids` is the most ids
+-- that it may read from the indexes. The script gives up if there are more of either.
 --
 -- Returns four values:
 -- - the jobs, or nil if the script gave up
 -- - whether `max_bytes` truncated the list of jobs
 -- - how many jobs may match, ignoring the filter's key and worker
 -- - the number of ids in the indexes
--- The last two values are nil if there were too many counters.
+-- The last two values are nil if there were too many counters. They are 0 in a search for one worker's running jobs.
 
 local FETCH_BATCH = 100
 
 local filter, before, limit, max_ids, groups, max_bytes, preview_bytes = unpack(input, 2, 8)
 local states, queue, task, _, worker = unpack(filter, 1, 5)
+-- `matched` and `size` are the last two values of the reply. `requested` has an entry for each state that the filter allows.
 local matched, size, requested = 0, 0, {}
 for _, state in ipairs(states or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}) do
   requested[state] = {}
@@ -84,7 +85,7 @@ else
 end
 
 table.sort(ids, function(one, other) return one > other end)
-local matches = matching(filter)
+local matches = matching(filter) -- a function that returns a job if it matches the filter
 local reply, bytes = {}, 0
 for first = 1, #ids, FETCH_BATCH do
   local batch = {unpack(ids, first, math.min(first + FETCH_BATCH - 1, #ids))}

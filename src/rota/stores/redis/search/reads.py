@@ -1,4 +1,8 @@
-"""Counts and scans jobs in Redis, at a bounded cost."""
+"""Counts and scans jobs in Redis, at a bounded cost.
+
+A scan in id order goes from the newest job to the oldest, and starts below the id `before`. With `oldest_first`, the scan goes
+the other way, and starts above `before`.
+"""
 
 from __future__ import annotations
 
@@ -44,7 +48,8 @@ def scan(
     step = _FIRST_STEP
     may_use_indexes = which != Filter()
     while True:
-        ids, matching = _scanned(client.run("scan", argument, before, step, None, oldest_first))
+        given_ids = None  # the script then takes the next `step` ids of all jobs
+        ids, matching = _scanned(client.run("scan", argument, before, step, given_ids, oldest_first))
         yield ids, set(matching)
         if len(ids) < step:
             return
@@ -54,14 +59,19 @@ def scan(
             if (states := _indexed_states(client, which)) is not None:
                 break
     for batch in batched(_indexed(client, states, which, before, oldest_first)):
-        _, matching = _scanned(client.run("scan", argument, None, None, batch))
+        start = scan_count = None  # the script needs neither when it is given the ids
+        _, matching = _scanned(client.run("scan", argument, start, scan_count, batch))
         yield batch, set(matching)
 
 
 def scan_text(
     client: Client, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
-    """Scan the state indexes if they are small enough, and otherwise all jobs."""
+    """Search the texts of jobs, and yield the result of each step.
+
+    The jobs come from the state indexes if the filter has states and their indexes are small enough. Otherwise all jobs are
+    scanned.
+    """
     argument = _argument(which, attempted)
     patterns = [_lua_pattern(each) for each in text.patterns]
     states = _indexed_states(client, which) if which.states else None
@@ -70,24 +80,27 @@ def scan_text(
     while ids_left or not use_indexes:
         batch = ids_left[:MAX_PER_SCRIPT] if use_indexes else None  # without ids, the script continues from `before`
         reply = client.run("scan_text", argument, before, MAX_PER_SCRIPT, batch, oldest_first, patterns, text.keeps_escaped)
-        taken, examined, before, ids = _text_reply(reply)
+        # The script examines only a part of the page if the texts are long. `before` becomes the last id that it examined.
+        page_size, examined, before, ids = _text_reply(reply)
         if before is not None:
             yield ScanStep(list(map(canonical_id, ids)), examined, canonical_id(before))
-        # The scan is complete if the last page was not full and the script did not stop early in it.
-        if examined == taken < MAX_PER_SCRIPT:
+        has_finished_last_page = examined == page_size and page_size < MAX_PER_SCRIPT
+        if has_finished_last_page:
             return
         ids_left = ids_left[examined:]
 
 
 def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
     """Yield the due time and id of each scheduled job after the position `after`, and whether the job matches the filter."""
-    score = id = None
+    score = id = None  # the last index entry that was read, after which the script continues
     if after is not None:
         after_due, after_id = after
         score, id = str(after_due), compact_id(after_id)
-        after = int(float(score)), after_id  # a score rounds a time that is centuries away
+        # A score is a double, which rounds a due time that is centuries away. Round `after` in the same way, so that it can be
+        # compared with the positions below.
+        after = int(float(score)), after_id
     while True:
-        found = _scheduled(client.run("scan_scheduled", _argument(which, False), score, id, _FIRST_STEP))
+        found = _scheduled(client.run("scan_scheduled", _argument(which, attempted=False), score, id, _FIRST_STEP))
         for score, id, matches in found:
             position = int(float(score)), canonical_id(id)
             if after is None or position > after:  # the script repeats some jobs if the last one has moved
@@ -98,7 +111,10 @@ def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | No
 
 
 def _argument(which: Filter, attempted: bool) -> tuple[object, ...]:
-    """Return the filter as scripts take it: [states, queue, task, key, worker, attempted]."""
+    """Return the filter as scripts take it: [states, queue, task, key, worker, attempted].
+
+    A scan does not test the key or the worker, so both are `None`.
+    """
     return [state.value for state in which.states] or None, which.queue, which.task, None, None, attempted
 
 
@@ -133,20 +149,23 @@ def _indexed_states(client: Client, which: Filter) -> list[State] | None:
     """Return the states that may have matching jobs, in life cycle order; `None` if their indexes are too large."""
     stored, _ = stats.counters(client)
     wanted = which.states or tuple(State)
-    found = {
+    # The wanted states that have a counter for the filter's queue and task.
+    states_to_read = {
         state
         for queue, task, state in stored
         if state in wanted and which.queue in (None, queue) and which.task in (None, task)
     }
-    if not FINAL.issuperset(found):  # a job may move between unfinished states while the indexes are read
-        found.update(state for state in wanted if state not in FINAL)
-    # Only the queued jobs are counted by queue. For other states, the jobs of all queues count.
+    # If one unfinished state is read, all wanted ones are: a job may move between them while the indexes are read.
+    if not FINAL.issuperset(states_to_read):
+        states_to_read.update(state for state in wanted if state not in FINAL)
+    # Queued jobs count only if they are in the filter's queue. For other states, the jobs of all queues count. That may
+    # overestimate the held jobs, which `index_pages` also reads by queue.
     size = sum(
         jobs
         for (queue, _, state), jobs in stored.items()
-        if state in found and (state is not State.QUEUED or which.queue in (None, queue))
+        if state in states_to_read and (state is not State.QUEUED or which.queue in (None, queue))
     )
-    return [state for state in State if state in found] if size <= _MAX_INDEX_SIZE else None
+    return [state for state in State if state in states_to_read] if size <= _MAX_INDEX_SIZE else None
 
 
 def index_pages(client: Client, states: Iterable[State], queue: str | None) -> Iterator[list[str]]:

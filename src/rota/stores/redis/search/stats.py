@@ -2,6 +2,9 @@
 
 Counters are updated as jobs change, and due times are looked up in the indexes. Throughput reads, in steps, only the jobs that
 were enqueued or finished within the window.
+
+A *group* is the jobs of one queue, task and state. One index may contain the jobs of many groups, so a `Search` reads the index
+from its start until it has seen a job of each group that it wants. A search has one `Cursor` for each index that it reads.
 """
 
 from __future__ import annotations
@@ -19,11 +22,11 @@ from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 _COUNTERS_PER_CALL = 2 * MAX_PER_SCRIPT
 """Counters read per script call."""
 _FIRST_STEP = 20
-"""Jobs examined in the first step of a search for several tasks. That many usually include a job of each task."""
+"""Jobs examined in the first step of a search for several groups. That many usually include a job of each group."""
 _STEP_GROWTH = 8
 """The factor by which each further step grows."""
 _MAX_SCANNED = 100 * MAX_PER_SCRIPT
-"""Maximum number of jobs examined to find the oldest of each queue and task. `_search_from_end` then takes over."""
+"""Maximum number of jobs examined from the start of the indexes. `_search_from_end` looks for groups that are still missing."""
 _SCANS_PER_CALL = 200
 """Maximum number of indexes that one script call scans."""
 _SOONEST: Micros = -(2**62)
@@ -92,7 +95,10 @@ def waitlists(client: Client, kind: str, names: Sequence[str]) -> Iterator[tuple
 
 
 def names(client: Client, kind: str) -> list[str]:
-    """Return the names in a set: the waitlists of one kind, "queued" or "held", or the "version_groups"."""
+    """Return the sorted members of the Redis set `kind`.
+
+    The sets "queued" and "held" have the names of waitlists, and "version_groups" has the names of version groups.
+    """
     found: set[bytes] = set()
     cursor = b"0"
     while True:
@@ -144,8 +150,9 @@ class Search(Struct):
             return []
         if self.wanted - self.dues.keys():
             return self.cursors
-        last = max(self.dues.values())
-        return [cursor for cursor in self.cursors if cursor.due < last]
+        # Every group has been found. An index can still improve a result if its cursor is before the latest of their due times.
+        latest_found = max(self.dues.values())
+        return [cursor for cursor in self.cursors if cursor.due < latest_found]
 
     def record(self, group: Group, due: Micros) -> None:
         """Record the due time of a job that the scan found."""
@@ -153,12 +160,15 @@ class Search(Struct):
             self.dues[group] = min(due, self.dues.get(group, due))
 
     def grow(self) -> None:
-        """Enlarge the next step, since this one did not find every group."""
+        """Subtract the step that has just run from `left`, and enlarge the next step."""
         self.left -= self.step
         self.step = min(_STEP_GROWTH * self.step, MAX_PER_SCRIPT)
 
     def may_miss_due_jobs(self, now: Micros) -> bool:
-        """Return whether the scan stopped among waiting jobs that are due, before it had found every group."""
+        """Return whether a group is still missing, and a cursor stopped among jobs that are due.
+
+        Queued and held jobs are always due, and finished jobs never are.
+        """
         if self.state in FINAL or self.wanted <= self.dues.keys():
             return False
         return any(self.state is not State.SCHEDULED or cursor.due <= now for cursor in self.cursors)
@@ -193,8 +203,8 @@ def first_dues(
     dues: dict[Group, Micros] = {}
     for search in searches.values():
         dues |= search.found()
-    # A group that was not found has the scan position as its due time, so it would seem as old as the backlog ahead of it. Look
-    # for such groups at the end of their indexes.
+    # `Search.found` gives a missing group the due time at which a cursor stopped. The group would then seem as old as the
+    # backlog ahead of it, so look for such groups at the end of their indexes.
     cut_off = [search for search in searches.values() if search.may_miss_due_jobs(now)]
     for search in cut_off:
         dues |= _search_from_end(client, search, by_task, max_scanned // len(cut_off))
@@ -205,34 +215,35 @@ def _advance(client: Client, scans: Sequence[tuple[Search, Cursor]], by_task: bo
     """Move each cursor one step, and record the due times that it passes. A cursor at the end of its index is removed."""
     requested = [(cursor.key, cursor.id, cursor.due if cursor.id else None, search.step) for search, cursor in scans]
     replies = _oldest_due(client.run("oldest_due", requested))
-    for (search, cursor), (id, due, firsts) in zip(scans, replies, strict=True):
-        for queue, task, at in firsts:
-            search.record(Group(queue, task if by_task else "", search.state), at)
-        if id is None or due is None:
+    for (search, cursor), (last_id, last_due, earliest_by_group) in zip(scans, replies, strict=True):
+        for queue, task, due in earliest_by_group:
+            search.record(Group(queue, task if by_task else "", search.state), due)
+        if last_id is None or last_due is None:
             search.cursors.remove(cursor)
         else:
-            cursor.id, cursor.due = id, due
+            cursor.id, cursor.due = last_id, last_due
 
 
 def _search_from_end(client: Client, search: Search, by_task: bool, max_scanned: int) -> dict[Group, Micros]:
     """Return a due time for each group that the search has not found. The time never overstates how long the group has waited.
 
-    This reads the last jobs of each index, `max_scanned` in all. The time is exact if all of the group's jobs are among those.
-    A group that is not found there either gets the latest due time at which one of these reads began.
+    This reads the *tail* of each index: its last jobs, `max_scanned` in all. The time is exact if all of the group's jobs are
+    in the tails. If a group has no job in any tail, it gets the latest due time at which a tail begins.
     """
     missing = search.wanted - search.dues.keys()
-    depth = max(1, max_scanned // len(search.cursors))
-    starts = []
+    tail_length = max(1, max_scanned // len(search.cursors))
+    tail_starts = []
     for cursor in search.cursors:
-        seen = []
-        for from_end in range(depth, 0, -MAX_PER_SCRIPT):
-            scan = (cursor.key, None, None, min(from_end, MAX_PER_SCRIPT), from_end)
-            [(_, _, firsts)] = _oldest_due(client.run("oldest_due", [scan]))
-            for queue, task, due in firsts:
+        dues_in_tail = []
+        for from_end in range(tail_length, 0, -MAX_PER_SCRIPT):
+            after_id = after_due = None  # the script instead starts `from_end` jobs before the end of the index
+            scan = (cursor.key, after_id, after_due, min(from_end, MAX_PER_SCRIPT), from_end)
+            [(_, _, earliest_by_group)] = _oldest_due(client.run("oldest_due", [scan]))
+            for queue, task, due in earliest_by_group:
                 search.record(Group(queue, task if by_task else "", search.state), due)
-                seen.append(due)
-        starts.append(min(seen, default=cursor.due))
-    return {group: search.dues.get(group, max(starts)) for group in missing}
+                dues_in_tail.append(due)
+        tail_starts.append(min(dues_in_tail, default=cursor.due))
+    return {group: search.dues.get(group, max(tail_starts)) for group in missing}
 
 
 def _searches(client: Client, groups: Iterable[Group]) -> Mapping[tuple[State, str], Search]:
@@ -258,6 +269,7 @@ def _searches(client: Client, groups: Iterable[Group]) -> Mapping[tuple[State, s
             search.cursors.append(Cursor(f"finished:{state.value}"))
         elif state is State.SCHEDULED:
             search.cursors.append(Cursor("scheduled"))
+        # A held waitlist has the jobs of only one group, so its first job is enough even in a search for several groups.
         if len(search.wanted) > 1 and state is not State.HELD:
             search.step = _FIRST_STEP
     return searches

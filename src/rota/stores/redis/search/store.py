@@ -100,7 +100,7 @@ class RedisSearch(RedisFeature):
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
         """Search the text of the jobs for this owner.
 
-        There is no index of owners. It would lack the jobs that processes of the previous release enqueue or hand over.
+        There is no index of owners, because it would lack the jobs that processes of the previous release enqueue or hand over.
         """
         member = OWNER.add(None, owner)[1:-1]  # the owner's entry in a context, without the braces of the JSON object
         # One pattern, in which each character stands only for itself.
@@ -142,10 +142,10 @@ def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) 
         total, rows = _overdue(client.run("count_overdue", offset, MAX_PER_SCRIPT, now=now))
         counted.update({(queue, task, State.SCHEDULED): jobs for queue, task, jobs in rows})
         offset += MAX_PER_SCRIPT
-    uncounted = max(0, total - offset)
-    unexamined = max(1, sum(scheduled.values()) - offset)
+    unexamined_due = max(0, total - offset)
+    unexamined_scheduled = max(1, sum(scheduled.values()) - offset)
     for group, jobs in scheduled.items():
         unexamined_in_group = max(0, jobs - counted[group])
-        estimate = round(unexamined_in_group * uncounted / unexamined)
+        estimate = round(unexamined_in_group * unexamined_due / unexamined_scheduled)
         counted[group] = min(jobs, counted[group] + estimate)
     return counted

@@ -56,20 +56,25 @@ class RedisSteps(RedisFeature):
         chunks = list(chunked(children, MAX_PER_SCRIPT))
         if len(chunks) <= 1:
             jobs = [encode_job(child) for child in children]
-            return decode_appended(client.run("save_step", *step, jobs, 0, encode_known(known), now=now))
+            earlier_children = 0
+            return decode_appended(client.run("save_step", *step, jobs, earlier_children, encode_known(known), now=now))
 
+        # Many children take several calls in one transaction. The first call saves the step, so its reply is the result. A
+        # later call uses the id of the very first child to check that the saved step is this one.
         def calls() -> Iterator[bytes]:
-            offset = 0
+            earlier_children = 0
             for chunk in chunks:
                 jobs = [encode_job(child) for child in chunk]
-                checked = encode_known(known) if offset == 0 else []  # only the first call checks the known links
-                yield client.encode_call("save_step", *step, jobs, offset, checked, compact_id(children[0].id), now=now)
-                offset += len(chunk)
+                checked = encode_known(known) if earlier_children == 0 else []  # only the first call checks the known links
+                first_child = compact_id(children[0].id)
+                yield client.encode_call("save_step", *step, jobs, earlier_children, checked, first_child, now=now)
+                earlier_children += len(chunk)
 
         replies = transaction(client, "save_step", calls, SECONDS_PER_JOB * len(children))
         return decode_appended(replies[0])
 
     def server_start(self) -> int:
+        """Return zero: Redis never joins a caller's transaction, so a failover cannot affect one."""
         return 0
 
     def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:

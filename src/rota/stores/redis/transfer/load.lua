@@ -9,7 +9,8 @@
 local lock_id, jobs = input[2], input[3]
 if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
 
--- Find the new jobs and check their unique keys, before anything is written.
+-- Find the new jobs and check their unique keys, before anything is written. `fresh` is the set of the new jobs' ids. `keys`
+-- has the new job that will hold each unique key.
 local ids, fresh, keys = {}, {}, {}
 for number, each in ipairs(jobs) do ids[number] = each[1] end
 fetch(ids)
@@ -28,6 +29,12 @@ end
 
 -- Store an imported job's links. Its parents may be loaded later, so their states are left for `promote` to examine. The
 -- parents are marked as awaited now, in case one of them ends before that.
+--
+-- A link has no OUTCOME until its parent has ended. A link is `uncounted` if it has an outcome that is not yet applied to the
+-- job. `Links.add_work` leaves three kinds of work for `promote`:
+-- - COUNT applies the link's outcome to the job.
+-- - ARM examines the link's parent, and copies its outcome if it has ended.
+-- - ABANDON cancels a child of a cancelled job.
 local function load_links(id, job, links, ticket, kept)
   require_version(WORKFLOWS_VERSION)
   if job[SEQUENCE] and Links.holds_place(job) then call('ZADD', Links.sequence_key(job[SEQUENCE]), ticket or 0, id) end
@@ -46,6 +53,7 @@ local function load_links(id, job, links, ticket, kept)
     elseif not link[OUTCOME] then
       Links.add_work(ARM, id, Links.field(name, n))
     end
+    -- A link with a name leads to the child of a step. The link's PARENT is then the child's id.
     if not link[OUTCOME] and name ~= '' and job[STATE] == 'cancelled' then Links.add_work(ABANDON, id, link[PARENT]) end
   end
 end
@@ -54,7 +62,7 @@ local added = 0
 for _, each in ipairs(jobs) do
   local id, job, attempts, links, ticket, kept, uses_signals, logs = unpack(each, 1, 8)
   if fresh[id] then
-    fresh[id] = nil
+    fresh[id] = nil -- an id that occurs twice in `jobs` is imported once
     if job[EXPIRES] then require_version(EXPIRY_VERSION) end
     if uses_signals then require_version(SIGNALS_VERSION) end
     if job[FAIR] then require_version(FAIR_SHARE_VERSION) end

@@ -31,6 +31,7 @@ _loaded = msgpack.Decoder(int | str | None).decode
 
 class RedisTransfer(RedisFeature):
     def seal(self, seal: TransferLock) -> None:
+        # While the store is locked, scripts that write fail with the message `refusal`.
         refusal, text = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
         existing = _lock_text(self._ready().run("transfer_lock", seal.id, seal.run, refusal, text, seal.done, seal.takes_over))
         transfer_lock.check_acquirable(None if existing is None else transfer_lock.from_json(existing), seal)
@@ -53,16 +54,18 @@ class RedisTransfer(RedisFeature):
     def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
         client = self._ready()
         transfer_lock.check_held(current_lock(client), seal)
-        added: int | str | None = _loaded(client.run("load", seal, [_encode_job(job) for job in jobs], now=now))
-        if isinstance(added, str):
-            holder = records.canonical_id(added)
+        # `seal` is the id of the transfer lock. The reply is the number of new jobs, the id of a job that holds a unique key
+        # which a new job needs, or `None` if the store does not have that lock.
+        reply: int | str | None = _loaded(client.run("load", seal, [_encode_job(job) for job in jobs], now=now))
+        if isinstance(reply, str):
+            holder = records.canonical_id(reply)
             raise StoreError(
                 f"a job cannot be imported because its unique key is held by job {holder} of the same task: cancel or delete "
                 "one of the two"
             )
-        if added is None:
+        if reply is None:
             raise StoreError("this store is not sealed for importing jobs: another `rota move` may have completed the transfer")
-        return added
+        return reply
 
     def declarations(self) -> list[TaskRow]:
         return records.tasks(self._ready().run("declarations", None))
@@ -77,6 +80,7 @@ def current_lock(client: Client) -> TransferLock | None:
 def _exported(
     client: Client, reply: JobReply, attempts: Sequence[records.Attempt], causes: str | None, stored: list[logs.StoredLog]
 ) -> ExportedJob:
+    """Build an exported job from its entry in the reply of `dump.lua`. `stored` has the job's logs."""
     job = records.row(reply)
     permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
     looks = 0 if job.state.final else reply.fields.looks or 0

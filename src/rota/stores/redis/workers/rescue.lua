@@ -1,11 +1,15 @@
 -- flags: none
 -- Rescue up to `limit` jobs of workers whose lease has expired, and delete each such worker once it has no jobs: [now, limit].
--- Returns the jobs with the fields of `Lost`, and the time until the next lease expires.
+-- Returns the jobs with the fields of `Lost`, and the time until the next lease expires. A job that is released because it
+-- never started counts against `limit`, but is not returned.
 
 local limit = input[2]
 local lost, released = {}, 0
 
--- A job is a *suspect* after SUSPECT_AFTER lost attempts. From SPARED_UNTIL losses on, every loss uses an attempt.
+-- A job that is lost with its worker normally uses an attempt, which the job's LOSSES counts. After SUSPECT_AFTER such losses,
+-- the job is a *suspect*: it may be what crashes its workers. A suspect that is lost together with other jobs may not have
+-- caused that crash, so it is *spared*: the loss uses no attempt, and counts in SPARED instead. Once LOSSES and SPARED add up
+-- to SPARED_UNTIL, every loss uses an attempt again.
 local SUSPECT_AFTER, SPARED_UNTIL = 2, 8 -- see rules/retry/crashes.py
 local WORKER_BATCH = 1000 -- expired workers examined per call
 
@@ -19,7 +23,8 @@ local function rescue(worker, name, records_starts, id, alone)
   if not job then return end
   local attempt = job[CLAIM] - job[EXCUSED]
   local last = attempt >= job[MAX_ATTEMPTS]
-  -- A job that never started does not lose its last attempt. That is known only if the worker records starts.
+  -- A job that never started does not lose its last attempt. A missing START_CLAIM shows that the job never started only if the
+  -- worker records starts.
   if last and records_starts and not (job[START_CLAIM] or job[CANCELLING]) then
     release_job(worker, id, 'its worker was lost before it started', 'unstarted')
     released = released + 1
@@ -28,7 +33,7 @@ local function rescue(worker, name, records_starts, id, alone)
   local who = name == '' and worker or name .. ' (' .. worker .. ')'
   local reason = 'worker lost: the lease of ' .. who .. ' ran out'
   local losses = counted_losses(job)
-  -- A suspect that was lost together with other jobs may not have caused the crash, so it keeps its attempt.
+  -- A suspect is not spared if it was alone, runs at most once, or is being cancelled.
   local spared = losses >= SUSPECT_AFTER and losses + (job[SPARED] or 0) < SPARED_UNTIL
     and not (alone or job[AT_MOST_ONCE] or job[CANCELLING])
   local cause
@@ -37,6 +42,7 @@ local function rescue(worker, name, records_starts, id, alone)
   elseif spared then
     cause = 'lost_together'
   elseif alone and job[START_CLAIM] and losses >= SUSPECT_AFTER then
+    -- This cause blames the suspect for the crash.
     reason, cause = reason .. ', and it had no other job', 'lost_alone'
   end
   record_attempt(id, job, 'lost', now - (job[CLAIMED] or now), 'WorkerLost', reason, '', cause)
@@ -49,7 +55,7 @@ local function rescue(worker, name, records_starts, id, alone)
     if spared then
       job[EXCUSED] = job[EXCUSED] + 1
       job[SPARED] = (job[SPARED] or 0) + 1
-      job[LOSSES] = losses
+      job[LOSSES] = losses -- stores the capped value, without counting this loss
     else
       job[LOSSES] = losses + 1
     end

@@ -38,10 +38,11 @@ class RedisWorkers(RedisFeature):
             worker.queue_slots or None,
             worker.supervisor,
         )
-        added = msgpack.decode(self._ready().run("register_worker", *values, now=now))
-        if not isinstance(added, bool):  # the reply is the layout version that the store requires
-            redis_migrate.check(added)
-        if not added:
+        # The reply is whether the worker's id is new. If the store requires a higher layout version, the reply is that version.
+        reply = msgpack.decode(self._ready().run("register_worker", *values, now=now))
+        if not isinstance(reply, bool):
+            redis_migrate.check(reply)
+        if not reply:
             raise StoreError(f"a worker with the id {worker.id!r} is already registered: each start of a worker needs a new id")
 
     def leave(self, worker: str, now: Micros | None = None) -> None:

@@ -1,9 +1,10 @@
--- Invariants that hold unless keys were deleted or evicted. Repair gets no new features: see `repair/__init__.py`.
+-- Functions that compare the jobs with their indexes and counts. These agree unless keys were deleted or evicted. Repair gets
+-- no new features: see `repair/__init__.py`.
 --
 -- The hash DAMAGE has the state of the repair, in these fields:
 --
 -- - 'since': when damage was last detected. It is absent if no damage is known.
--- - 'mender' and 'seen': the process that is repairing, and when it was last seen.
+-- - 'mender' and 'seen': the process that owns the repair, and when it last renewed its ownership.
 -- - 'began': when the current repair began.
 -- - 'at' and 'looked': the last job id that the repair has examined, and when it did so.
 -- - 'there so far', 'gone so far' and 'found so far': the numbers of existing, missing and reindexed jobs up to that id.
@@ -56,7 +57,7 @@ local function is_in_waiting_indexes(id, job)
   return true
 end
 
--- Return the number of jobs in the waitlists of one name, over all priorities.
+-- Return the number of jobs in a waitlist, over all priorities. `kind` is 'queued' or 'held'; see `waitlists.lua`.
 local function waitlist_length(kind, name)
   local total = 0
   for _, priority in ipairs(call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1)) do
@@ -83,11 +84,13 @@ local function permits_in_use()
   local taken = {}
   for _, worker in ipairs(running_workers()) do
     for _, packed in ipairs(call('HVALS', running_key(worker))) do
-      -- A plain job has permits only if its last nine bytes begin like PERMITS_MARK. The other plain jobs need no decoding.
+      -- A plain job's permits are appended after its array; see `base.lua`. The packed job then ends with nine bytes that begin
+      -- with PERMITS_MARK, whose first two bytes are 0xd3 and 0. A plain job that ends otherwise has no permits, and need not
+      -- be decoded.
       local plain = plain_header(packed)
       local mark, zero = packed:byte(-9, -8)
       if not plain or (mark == 0xd3 and zero == 0) then
-        -- The permits of a plain job are the seventh value after its array; see `base.lua`. Other jobs have them in PERMITS.
+        -- The permits of a plain job are the seventh appended value. Other jobs have them in the field PERMITS.
         local job, _, _, _, _, _, _, permits = cmsgpack.unpack(packed)
         for _, permit in ipairs(permits or job[PERMITS] or {}) do
           local partition = Partitions.name(permit)

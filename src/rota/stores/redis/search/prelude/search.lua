@@ -15,7 +15,7 @@ end
 
 -- Return a function that tests a fetched job against a filter. The function takes an id, and returns the job and its packed
 -- form if the job matches, else nil. The filter is [states, queue, task, key, worker, attempted], any of which may be nil. Most
--- jobs that do not match are rejected without decoding.
+-- jobs that do not match are rejected without decoding. With `attempted`, an unfinished job must also pass `is_attempted`.
 local function matching(filter)
   local states, queue, task, key, worker, attempted = unpack(filter, 1, 6)
   local needles = {} -- packed values that every matching job contains
@@ -41,7 +41,8 @@ end
 
 -- Return the task and queue of a packed job, which identify its counter.
 local function group_of(packed)
-  local header_length = packed:byte() < 0xa0 and 1 or 3 -- an array of 16 or more values has the longer header
+  -- In MessagePack, an array of up to 15 values has a header of one byte, which is below 0xa0. A longer job's header has three.
+  local header_length = packed:byte() < 0xa0 and 1 or 3
   local _, task, queue = cmsgpack.unpack_limit(packed, 2, header_length)
   return task, queue
 end

@@ -7,7 +7,7 @@ local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 -- The limits that each worker declares. They are kept outside its row, whose format older processes depend on.
 local WORKER_LIMITS = base .. ':worker_limits'
 
--- The workers that record starts.
+-- The workers that record the starts of their jobs; see `record_starts.lua`.
 local WORKER_STARTS = base .. ':worker_starts'
 
 -- For each worker that serves all queues, the queues that it leaves out.
@@ -32,7 +32,7 @@ local function drop_missing_running(worker, id)
   job_cache[id] = call('HGET', running_key(worker), id)
   local job = job_cache[id] and load(id)
   if job and job[STATE] == 'running' and job[WORKER] == worker then
-    if key_holder(job) ~= id then -- another job now holds its unique key
+    if key_holder(job) ~= id then -- the job holds no unique key: another job may hold it by now
       if job[KEY] then remove(KEY_INDEX, key_member(job[KEY], id)) end
       job[KEY] = nil
     end
@@ -53,6 +53,7 @@ end
 
 -- Requeue a worker's job without using an attempt. A job that is being cancelled is cancelled instead, and a job that has
 -- started and runs at most once fails. Returns whether the worker had the job.
+-- `cause` is optional, and is recorded with the release. A release with a cause also counts in the job's SPARED.
 local function release_job(worker, id, reason, cause)
   local job = owned(worker, id)
   if not job then return false end
