@@ -10,9 +10,9 @@ from rota.model import NewJob
 from rota.model.batches import BATCH_PREFIX
 
 MAX_STEPS = 8
-"""Maximum number of steps in one claim, including recheck passes."""
+"""Maximum number of passes in one claim under limits. A pass either claims jobs or rechecks the partitions of limits."""
 MAX_RECHECKS = 3
-"""Maximum number of those steps that recheck partitions and requeue their held jobs."""
+"""Maximum number of those passes that recheck partitions. A recheck requeues held jobs if the partition has capacity."""
 CANDIDATE_BATCH = 200
 """Candidates examined together if the first batch did not fill the slots."""
 REQUEUE_FACTOR = 8
@@ -94,7 +94,10 @@ _has_no_options = has_only(*BASIC_FIELDS, "key", "key_waiting", "context")
 
 
 def has_options(job: NewJob) -> bool:
-    """Return whether the job needs more than the fastest inserts store: `BASIC_FIELDS`, a unique key and a context."""
+    """Return whether the job is the item of a batch, or sets a field that the fastest inserts do not store.
+
+    Those inserts store only `BASIC_FIELDS`, a unique key and a context.
+    """
     return not _has_no_options(job)
 
 

@@ -70,11 +70,13 @@ class Deadline:
         self._since = now
         """When the wait began, or data last moved."""
         self._checked_at = now
+        """When `check` last looked into a request that had no reply."""
         self._busy_at = now
         """When a probe last found the server working on the request."""
         self._excused_at = now
         """When a probe last gave a reason to keep waiting. The timeout starts again from then."""
         self._warned_at = now
+        """When `_excuse` last logged its warning."""
 
     def restart(self) -> None:
         self._since = monotonic()
@@ -91,6 +93,9 @@ class Deadline:
 
     def check(self, arrived: Callable[[], bool], request: str = "a request") -> float:
         """Return the seconds until the next check of a pending request. Raises the driver's error if the time is up.
+
+        Once per `interval`, the probe asks the server about the request. The timeout starts again if the server is working on
+        the request. A connection without a probe simply times out.
 
         `arrived` returns whether the wait is over. Data may have come in during a probe, or while this process was suspended.
         """
@@ -124,16 +129,17 @@ class Deadline:
         return self.expired
 
     def _excuse(self, now: float) -> None:
-        """Restart the timeout after a probe that got no connection, and log one warning if the wait is long.
+        """Extend the wait, up to a limit, after a probe that got no connection. Log one warning if the wait is long.
 
-        The request may only be waiting for a lock: lock waits are a common reason why no connection is left for a probe. The
-        whole wait is limited to `_UNKNOWN_TIMEOUTS` times the timeout.
+        The request may only be waiting for a lock: lock waits are a common reason why no connection is left for a probe. So the
+        timeout starts again. The limit for the whole wait is `_UNKNOWN_TIMEOUTS` times the timeout.
         """
-        alive_at = max(self._since, self._busy_at)
+        alive_at = max(self._since, self._busy_at)  # the last sign of life
         limit = _UNKNOWN_TIMEOUTS * self.timeout
         # A full timeout follows the last restart, so stop restarting one timeout before the limit.
         if now - alive_at <= limit - self.timeout:
             self._excused_at = now
+        # Warn only once after each sign of life.
         if now - alive_at >= self.timeout and self._warned_at <= alive_at:
             self._warned_at = now
             log.warning(

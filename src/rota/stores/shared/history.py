@@ -49,7 +49,7 @@ def index_in(rows: Iterable[HistoryRow]) -> Index:
 
 
 def batches_in(rows: Iterable[HistoryRow]) -> list[Batch]:
-    """Return the pending batches among these rows."""
+    """Return the pending batches among these rows. A batch is a set of metrics that has not been rolled up yet."""
     return [batch for _, batch in decoded(rows, PENDING, Batch)]
 
 
@@ -71,6 +71,7 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
         index, expired = expire(index, now)
         old_resumes = _old_resumes(rows, now)
         delete += [*_old_usage_reports(store, now), *expired, *old_resumes]
+    # Leave out the points that are already older than the retention of their resolution.
     points = {
         (series_name(step, scope), at): cell
         for (step, scope, at), cell in gains.items()
@@ -85,7 +86,7 @@ def roll_up_pending(store: HistoryStore, depths: Mapping[str, Depth] | None, now
 
 
 def _old_resumes(rows: Iterable[HistoryRow], now: Micros) -> list[HistoryRange]:
-    """Return the ranges of the records of resumed queues that are older than the hourly series."""
+    """Return the ranges of the records of resumed queues that are older than the retention of the hourly series."""
     resumes = decoded(rows, RESUMED, tuple[str, int])
     return [HistoryRange(RESUMED, position, position) for position, (_, at) in resumes if at < now - RETENTION[HOUR]]
 

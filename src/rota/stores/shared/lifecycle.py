@@ -23,6 +23,7 @@ class OpeningLock:
         self.lock = threading.Lock()
         self._failures = 0
         self._reason = ""
+        """The message of the last shared failure. Each new attempt clears it, so that an outdated failure is not raised."""
 
     @contextmanager
     def attempt(self) -> Iterator[None]:

@@ -45,7 +45,7 @@ class ConnectionPool(Generic[K, W]):
         self._available = threading.Condition(self._lock)
         self._idle: dict[K, list[W]] = {kind: [] for kind in self._kinds}
         self._unused: set[int] = set()
-        """The ids of the connections that have been idle since the last `take_unused`."""
+        """The `id()` of each connection that has been idle since the last `take_unused`."""
         self._open = 0
         """The number of connections that are idle, in use or about to be opened."""
         self._waiting = 0

@@ -1,4 +1,9 @@
-"""Prunes finished jobs, each by the retention of its task or else by that of the app."""
+"""Prunes finished jobs, each by the retention of its task or else by that of the app.
+
+If some task has its own retention for a state, that state is pruned by rules. A rule selects the jobs that share one retention.
+It goes through the state's jobs in the order in which they finished, and steps over the jobs of other tasks. The rule's
+position is the finish time that it has reached. The store saves each position for the next call.
+"""
 
 from __future__ import annotations
 
@@ -25,29 +30,29 @@ def prune(
 ) -> dict[State, int]:
     """Like `Store.prune`, but `own` has the retentions of single tasks, which override `ages`.
 
-    Stepping over the kept jobs can take long. Once `out_of_time` returns true, this function saves its position and returns.
+    A rule may have to step over many jobs. Once `out_of_time` returns true, the rules stop early and their positions are saved.
     """
-    shared, by_task = _split(ages, own)
-    deleted = dict.fromkeys(ages, 0) | store.prune(shared, limit, now)
-    if by_task:
-        _apply(store, by_task, own, deleted, limit, now, dry_run=False, out_of_time=out_of_time)
+    uniform_ages, overridden_ages = _split(ages, own)
+    deleted = dict.fromkeys(ages, 0) | store.prune(uniform_ages, limit, now)
+    if overridden_ages:
+        _apply(store, overridden_ages, own, deleted, limit, now, dry_run=False, out_of_time=out_of_time)
     return deleted
 
 
 def prunable(store: Store, ages: Ages, now: Micros | None, own: Mapping[str, Retention]) -> dict[State, int]:
     """Count the jobs that `prune` would delete if it had no `limit`."""
-    shared, by_task = _split(ages, own)
-    counts = dict.fromkeys(ages, 0) | store.prunable(shared, now)
-    if by_task:
-        _apply(store, by_task, own, counts, MAX_INT32, now, dry_run=True)
+    uniform_ages, overridden_ages = _split(ages, own)
+    counts = dict.fromkeys(ages, 0) | store.prunable(uniform_ages, now)
+    if overridden_ages:
+        _apply(store, overridden_ages, own, counts, MAX_INT32, now, dry_run=True)
     return counts
 
 
 def _split(ages: Ages, own: Mapping[str, Retention]) -> tuple[Ages, Ages]:
     """Split `ages` in two: the states for which no task has its own retention, and the states for which some task has."""
-    shared = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
-    by_task = {state: ages[state] for state in ages.keys() - shared.keys()}
-    return shared, by_task
+    uniform_ages = {state: age for state, age in ages.items() if not any(state in each for each in own.values())}
+    overridden_ages = {state: ages[state] for state in ages.keys() - uniform_ages.keys()}
+    return uniform_ages, overridden_ages
 
 
 def _apply(
@@ -64,7 +69,8 @@ def _apply(
     pruner = extended(store)
     current = store.vitals().now if now is None else now
     stored = pruner.prune_positions()
-    # A rule continues from its saved position, but starts from the oldest job again once per sweep interval.
+    # `began` is when a rule last started from the oldest job. After `SWEEP_INTERVAL`, the rule's position is dropped, so that
+    # the rule starts from the oldest job again.
     positions = {name: each for name, each in stored.items() if 0 <= current - each.began < retention.SWEEP_INTERVAL}
     rules = retention.rules(ages, own)
     start = PrunePosition(0, current)

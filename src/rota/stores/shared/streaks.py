@@ -32,7 +32,8 @@ def change_streaks(store: Store, change: Change, tasks: Collection[str] | None =
     """Atomically apply a change to the streaks of these tasks, or by default of all tasks. Raises `StoreError`.
 
     The write is a compare and swap on a version row. Even a change that alters no streak replaces the version. A concurrent
-    change then has to start again, and so also repeats any other reads of the store that it makes.
+    change then has to start again, and so also repeats any other reads of the store that it makes. The write is skipped only if
+    no streak has changed and the store has no version row or streak yet.
     """
     if (table := series_table(store)) is None:
         return
@@ -66,18 +67,21 @@ def dismiss_jobs(store: Store, ids: Collection[str]) -> None:
 
 
 def dismiss_deleted(store: Store, deleted: Filter) -> bool:
-    """Forget a task's failures or expiries if the filter `deleted` selected all its failed or cancelled jobs.
+    """Update a task's streak after the jobs that match the filter `deleted` were deleted. Return whether the streak changed.
 
-    This also covers the jobs that were pruned earlier. Returns whether there was anything to forget.
+    If the filter selected all the task's failed jobs, the failures are forgotten. If it selected all the task's cancelled jobs,
+    the expiries are forgotten. This also covers the jobs that were pruned earlier.
     """
     # The filter must name a task, and restrict nothing else but the states. A filter without states selects all states.
     if deleted.task is None or deleted != Filter(deleted.states, task=deleted.task):
         return False
-    failed = not deleted.states or State.FAILED in deleted.states
-    expired = not deleted.states or State.CANCELLED in deleted.states
+    all_failed = not deleted.states or State.FAILED in deleted.states
+    all_cancelled = not deleted.states or State.CANCELLED in deleted.states
 
     def without(streak: Streak) -> Streak:
-        return replace(streak, failures=() if failed else streak.failures, expiries={} if expired else streak.expiries)
+        return replace(
+            streak, failures=() if all_failed else streak.failures, expiries={} if all_cancelled else streak.expiries
+        )
 
     before = read_streaks(store).get(deleted.task)
     if before is None or without(before) == before:

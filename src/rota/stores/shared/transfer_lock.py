@@ -11,7 +11,7 @@ from rota.errors import StoreError, StoreSealed
 from rota.model import TransferLock
 
 TABLES = (
-    "rota_keys",  # an insert also locks this table first, so locking the tables cannot deadlock with an insert
+    "rota_keys",
     "rota_jobs",
     "rota_history",
     "rota_attempts",
@@ -28,7 +28,10 @@ TABLES = (
     "rota_metrics",
     "rota_logs",
 )
-"""The locked tables: all except the migrations table and the permit counters, which only change with a claim."""
+"""The locked tables: all except the migrations table and the permit counters, which only change with a claim.
+
+The tables are locked in this order. An insert also locks `rota_keys` first, so locking the tables cannot deadlock with it.
+"""
 _LOCKED_PREFIX, _PERMANENT_PREFIX = "SEALED: ", "SEALED FOR GOOD: "
 """Prefixes that identify a lock error. Drivers report it as a generic error with only a message."""
 
@@ -69,15 +72,20 @@ def check_same(present: TransferLock | None, id: str) -> None:
 def check_acquirable(present: TransferLock | None, wanted: TransferLock) -> None:
     """Raise `StoreError` if the wanted lock may not replace the present one.
 
+    A transfer may take several runs of `rota move`. A later run has a greater `run`, and takes over the lock. A run completes
+    the transfer by acquiring a lock that has `done`.
+
     Only the latest run of a transfer can complete the transfer. A completed or abandoned transfer cannot be resumed.
     """
     check_same(present, wanted.id)
     if present is None:
+        # A run that completes or takes over a transfer expects a lock. That lock was removed, so the transfer was abandoned.
         if wanted.done or wanted.takes_over:
             raise abandoned_error(wanted)
     elif present.done and not wanted.done:
         raise StoreError(f"another `rota move` has ended this move meanwhile: {present.words}")
     elif present.run > wanted.run or (wanted.done and present.run != wanted.run):
+        # A later run has taken over, or this run wants to complete the transfer without holding the lock.
         raise StoreError(f"another `rota move` goes on with this move: {present.words}")
 
 

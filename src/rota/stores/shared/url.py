@@ -81,7 +81,7 @@ def normalize_url(url: str) -> str:
         native = next((name for name, pattern in _FOREIGN.items() if pattern.fullmatch(scheme)), None)
         if native is None or _is_registered(scheme):
             return plain
-        if scheme.endswith("+asyncpg"):
+        if scheme.endswith("+asyncpg"):  # asyncpg's option `ssl` is libpq's `sslmode`
             rest = re.sub(r"(?<=[?&])ssl=(?=(disable|allow|prefer|require|verify-ca|verify-full)(&|$))", "sslmode=", rest)
         scheme = native
     if scheme == "sqlite" and rest.startswith(":///"):
@@ -97,6 +97,8 @@ def scheme_of(url: str) -> str:
 
 def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
     """Return a SQLite URL without its query, and the query as store options. Raises `ConfigError` for an unknown option.
+
+    The URL's `timeout` is another name for the store's option `patience`, which is the busy timeout.
 
     >>> split_sqlite_options("sqlite:///jobs.db?timeout=20&check_same_thread=False")
     ('sqlite:///jobs.db', {'patience': '20'})
@@ -121,23 +123,25 @@ def split_sqlite_options(url: str) -> tuple[str, dict[str, object]]:
 def _sqlite_url(rest: str, given: str) -> str:
     """Return a SQLite URL with `~` expanded, and without stray white space or quotes.
 
-    The white space or quotes are kept if a file with exactly that name exists.
+    An existing file wins over these corrections, because it may hold jobs. The white space or quotes are kept if a file with
+    exactly that name exists. `~` is kept if the working directory has a directory or file named `~`.
 
     `rest` is the text after `:///` in the trimmed URL, and `given` is the URL as the user wrote it.
     """
-    typed, mark, query = rest.partition("?")
-    if not mark and given.lstrip().lower().startswith("sqlite:///"):
+    raw_path, question_mark, query = rest.partition("?")
+    if not question_mark and given.lstrip().lower().startswith("sqlite:///"):
         # Trimming has removed any spaces at the end of the file name, so read the name from the original.
-        typed = re.sub("[\t\r\n]", "", given.partition(":///")[2])
-    path = typed.strip()
-    if path != typed and _exists(unquote(typed)):  # the file with the stray white space may hold jobs
-        log.warning("the name of the SQLite file %r has stray white space: rename the file and correct the URL", typed)
-        path = re.sub(r"\s", lambda blank: quote(blank[0]), typed)
+        raw_path = re.sub("[\t\r\n]", "", given.partition(":///")[2])
+    path = raw_path.strip()
+    has_stray_space = path != raw_path
+    if has_stray_space and _exists(unquote(raw_path)):
+        log.warning("the name of the SQLite file %r has stray white space: rename the file and correct the URL", raw_path)
+        path = re.sub(r"\s", lambda blank: quote(blank[0]), raw_path)
     elif path.startswith("~/") and not _exists("~"):
         path = quote(str(Path.home())) + path[1:]
     elif not _exists(unquote(path)):
-        path = trim(path)
-    return f"sqlite:///{path}{mark}{query}"
+        path = trim(path)  # removes a pair of quotes
+    return f"sqlite:///{path}{question_mark}{query}"
 
 
 def _exists(path: str) -> bool:

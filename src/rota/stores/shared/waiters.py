@@ -24,7 +24,7 @@ _MAX_DELAY = 1.0
 _IDLE_TIMEOUT = 10.0
 """Seconds without a caller after which the thread ends and closes its connection."""
 _RETRY_DELAY = 5.0
-"""Seconds for which the callers poll after the store could not be watched."""
+"""Minimum seconds between the starts of two attempts to watch the store. After a failed attempt, the callers poll."""
 
 
 class JobWatch(Protocol):
@@ -77,6 +77,7 @@ class _Notifier:
         self._closed = False
         self._warned = False
         self._used_at = 0.0
+        """When a waiter was last removed."""
         self._reliable_until = 0.0
         """The monotonic time until which the waiters can rely on being woken. After that time they poll."""
 
@@ -121,7 +122,7 @@ class _Notifier:
         try:
             while self._is_needed():
                 if not self._waiters or monotonic() < retry_at:
-                    self._take_changes()
+                    self._take_changes()  # discard them: a new watch begins by adding all jobs that have waiters
                     wakeup.wait(_CHECK_INTERVAL)
                     continue
                 retry_at = monotonic() + _RETRY_DELAY

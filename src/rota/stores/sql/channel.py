@@ -53,6 +53,7 @@ class SqlChannel:
         if not self._pending:
             return None
         calls = self._pending[0]
+        # A round trip that sent nothing has no results. `poll` returns `None` if the results have not arrived yet.
         results: list[list[Row]] | None = []
         if calls:
             try:
@@ -66,9 +67,10 @@ class SqlChannel:
         return finish_result(calls, results)
 
     def wait(self, timeout: float, bell: Wakeup, when_rung: ClaimRequest | None = None) -> bool:
+        """See `WorkerChannel.wait`. The claim `when_rung` is sent as soon as the database signals new work."""
         if when_rung is None:
             return self._connection.wait(timeout, bell, ())
-        calls = round_trip_calls(self._database, when_rung.worker, [], when_rung, None, may_read=False)
+        calls = round_trip_calls(self._database, when_rung.worker, completions=[], request=when_rung, now=None, may_read=False)
         if notified := self._connection.wait(timeout, bell, calls):
             self._pending.append(calls)
         return notified
@@ -112,16 +114,18 @@ def round_trip_calls(
         # On SQLite, a write locks out other processes. So if the claim would be the only query, a read first checks for work.
         reads_first = may_read and not calls and database.reads_before_locking
         query, params = rows.claim_call(request, now, database.scans_dead_rows)
-        if (terms := request.plain_only) is not None:
+        # A `plain_only` claim takes jobs only if no limit and no fairness key affects them. Otherwise it reports `needs_admit`.
+        if (plain_only := request.plain_only) is not None:
             query = PLAIN + query
-            params = {**params, "names": list(terms.names), "limited": list(terms.tasks), "by_key": terms.by_key}
+            params = {**params, "names": list(plain_only.names), "limited": list(plain_only.tasks), "by_key": plain_only.by_key}
         if reads_first and not database.read(*rows.has_queued_call(request)):
-            # No job is queued. A `plain_only` claim also reports on the limits, so it is still sent if a limit is pending.
-            limits_pending = terms and database.read("limits_pending", params)
+            # No job is queued. A `plain_only` claim also reports on the limits. So it is still sent if a partition is due for a
+            # recheck, or will gain capacity as time passes.
+            limits_pending = plain_only and database.read("limits_pending", params)
             if not limits_pending:
                 return []
         calls.append((query, params))
-        if terms is not None and database.kind == "postgres":  # SQLite reads the status as part of the claim
+        if plain_only is not None and database.kind == "postgres":  # SQLite reads the status as part of the claim
             calls.append(("plain_claim_status", params))
     return calls
 

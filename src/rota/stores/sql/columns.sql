@@ -1,7 +1,10 @@
 -- The column lists and expressions that the queries of every database share.
 --
--- `{new.FIELD}` is a field of the `NewJob` that is being inserted. A fragment `LIST.FIELD` replaces the plain column of that
--- field in `{LIST_columns}`; see queries.py.
+-- `{new.FIELD}` is a field of the `NewJob` that is being inserted.
+--
+-- queries.py generates lists of a job's columns. For example, `{unfinished_columns}` selects a row of rota_jobs as `rows.job`
+-- reads it, and `{finished_columns}` selects a row of rota_history. A fragment named `LIST.FIELD` replaces one column of such a
+-- list: `unfinished.state` takes the place of `state` in `{unfinished_columns}`.
 --
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
 -- attempts used.
@@ -15,7 +18,6 @@
 case when worker is null then state else 'running' end
 
 -- fragment: unfinished.state
--- `unfinished_columns` and `finished_columns` are a row of rota_jobs and of rota_history as `rows.job` reads it.
 {job_state} as state
 
 -- fragment: unfinished.args
@@ -83,10 +85,12 @@ case when (waits > 0 or listening) and due = :never then coalesce(not_before, cr
 halt and state = 'failed'
 
 -- fragment: requeue_finished
--- Copies finished jobs back to rota_jobs for a retry. A halted job returns to its place in its sequence, where the link from
--- its successor is still open. A debounced job takes its key again. It is left out if another job of that key is unfinished, or
--- if a later call has made its arguments stale (`outdated`). Among debounced jobs of one key, the newest is inserted first and
--- so gets the key.
+-- Copies finished jobs back to rota_jobs for a retry. `excused` is set to `claim`, so that a job has used no attempt.
+--
+-- A halted job returns to its place in its sequence, where the link from its successor is still open.
+--
+-- A debounced job takes its key again. A debounced job is left out if another job of that key is unfinished, or if a later call
+-- has made its arguments stale (`outdated`). Among debounced jobs of one key, the newest is inserted first and so gets the key.
 insert into rota_jobs ({requeued_columns}, due, state, created_at, claim, excused, reason, version, sequence, ticket, awaited,
                        key, debounce_key)
 select {requeued_columns}, :now, 'queued', created_at, claim, claim, reason, version, case when {is_halted} then sequence end,

@@ -68,7 +68,7 @@ class Database(Protocol):
     scans_dead_rows: bool
     """Whether a claim scans the index entries of deleted jobs for as long as some transaction might still see them."""
     idle_channel: str | None
-    """The channel of this store's worker, while it is idle and may leave timers to other workers."""
+    """The Postgres LISTEN channel of this store's worker, while that worker is idle and may leave timers to other workers."""
 
     def open(self) -> None: ...
 

@@ -39,6 +39,7 @@ def fits_one_statement(jobs: Sequence[NewJob], max_jobs: int = MAX_JOBS) -> bool
     That requires between one and `max_jobs` jobs, none with a key or options, whose arguments fit in `MAX_CHARACTERS`.
     """
     sizes = [len(job.args) for job in jobs[:max_jobs] if job.key is None and not has_options(job)]
+    # `sizes` is shorter than `jobs` if there are too many jobs, or if one of them has a key or options.
     return 0 < len(sizes) == len(jobs) and sum(sizes) <= MAX_CHARACTERS
 
 
@@ -91,7 +92,7 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
     second = next(chunks, None)
     if any(job.request for job in first):
         raise NotSupported("a request with an Idempotency-Key cannot join your transaction: serve the API outside of it")
-    # A single job, or one chunk without links, is all or nothing by itself. Anything else needs a savepoint.
+    # A job that one query can insert is all or nothing by itself.
     is_one_job = second is None and len(first) == 1
     call = insert_one_call(first[0], now, callers=True) if is_one_job else None
     if call:
@@ -100,11 +101,12 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
             return all_inserted(first)
         return (yield from resolve_skipped_steps(first, now, lock=True))
     linker = Linker(now)
+    # One chunk without links is also all or nothing by itself.
     if second is None and not any(map(is_linked, first)):
         inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now)
         yield from linker.steps(inserted, callers=True)
         return inserted
-    # `mark` sets the savepoint, `back_to_mark` rolls back to it, and `unmark` releases it.
+    # Anything else needs a savepoint. `mark` sets it, `back_to_mark` rolls back to it, and `unmark` releases it.
     yield "mark", {}
     try:
         results: list[Inserted] = []
@@ -149,10 +151,10 @@ def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> St
         if debounce_key is None:
             results += yield from add_steps([first, *rest], now, lock=lock)
             continue
-        results.append((yield from _debounce(first, 1, now, lock)))
+        results.append((yield from _debounce(first, calls=1, now=now, lock=lock)))
         # Each call overwrites the one before it, so only the last of the remaining calls needs to be written.
         if rest:
-            last = yield from _debounce(rest[-1], len(rest), now, lock)
+            last = yield from _debounce(rest[-1], calls=len(rest), now=now, lock=lock)
             results += [Inserted(last.id, existed=True)] * len(rest)
     return results
 
@@ -178,15 +180,18 @@ def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[
 
 
 def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
-    """The steps of `add`, to run on any connection. `lock` is as in `resolve_skipped_steps`."""
+    """Insert jobs in one statement, and look up the jobs that the statement skipped.
+
+    The calling function deals with links, lasting keys and debouncing. `lock` is as in `resolve_skipped_steps`.
+    """
     [[added, added_ids, *_]] = yield rows.insert_call(jobs, now)
     if added == len(jobs):
         return all_inserted(jobs)
     try:
         return (yield from resolve_skipped_steps(jobs, now, lock=lock))
     except IdCollision:
-        # Delete the jobs that were added, so that the insert is all or nothing.
-        # The caller's transaction may still commit. A savepoint would cost every batch two more round trips.
+        # The caller's transaction may still commit. So delete the jobs that were added, to make the insert all or nothing. A
+        # savepoint would cost every insert of several jobs two more round trips.
         if added:
             yield "undo_insert", {"many": added, "jobs": added_ids}
         raise
@@ -206,7 +211,7 @@ def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: b
     for id, same in stored:
         if not same:
             raise IdCollision(id)
-        results[id] = Inserted(id)
+        results[id] = Inserted(id)  # this insert, or an earlier try of it, has stored the job
     missing = []
     for job in jobs:
         if job.id in results:
@@ -226,7 +231,7 @@ def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: b
 
 
 def key_order(job: NewJob) -> tuple[str, str]:
-    """The sort key for batches. Inserting unique keys in one order keeps concurrent batches from deadlocking."""
+    """The sort key for the jobs of an insert. Taking unique keys in one order keeps concurrent inserts from deadlocking."""
     return job.key or "", job.task
 
 

@@ -20,6 +20,8 @@ _UPSERT = (
 class SqlKeyValues:
     """Stores keys and values with an expiry time, which is in Unix seconds, or infinite.
 
+    The parameter `keep` is the number of seconds until a key expires. `None` means that the key never expires.
+
     `run(statement, *values)` executes a statement that has a `?` for each value, and returns its rows.
     """
 

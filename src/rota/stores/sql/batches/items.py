@@ -1,4 +1,8 @@
-"""Inserts the items of batches, and starts a full batch before its wait is over."""
+"""Inserts the items of batches, and starts a full batch before its wait is over.
+
+A group consists of the items that may share a batch. An item is scheduled for its own time plus the wait of its group. To start
+a full batch, one item is queued early as the leader. The worker that claims the leader collects the other items.
+"""
 
 from __future__ import annotations
 
@@ -14,10 +18,14 @@ from rota.stores.shared.chunks import has_options, is_linked
 from rota.stores.sql import rows
 
 _COMMIT_TIME = SECOND // 10
-"""How long an insert is given to commit. An item whose insert takes longer may be found only by a worker's next poll."""
+"""The time within which an insert is expected to commit.
+
+On Postgres, a scheduled item wakes no worker if an earlier item of its group is due more than this time from now. The workers
+find the new item when the earlier one is due. If the insert commits too late for that, the item may have to wait for a poll.
+"""
 
 _StartOrder = tuple[bool, Micros, Micros]
-"""Whether an item has links, its `run_at` and its delay. The item that sorts first is the likeliest to be able to run."""
+"""An item's sort key: `(is_linked, run_at, delay)`. The item that sorts first is the likeliest to be able to run."""
 
 
 def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
@@ -26,6 +34,7 @@ def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call 
     `callers` is true if the query runs in the caller's own transaction, which may commit at any time.
     """
     group = group_in(job.context)
+    # `has_options` is true for every item because of its context, so the job is tested without the context.
     if group is None or has_options(replace(job, context=None)):
         return None
     # `many` is the number of other items that a full batch needs. `span` is the time that this insert may take to commit.
@@ -71,4 +80,5 @@ class NewItems:
 
 
 def group_params(group: Group, now: Micros | None) -> Params:
+    """Return the parameters of a query about a group's stored items. `many` is the number of items in a full batch."""
     return {"group_id": group.id, "many": group.size, "wait": group.wait, "now": now}

@@ -1,10 +1,12 @@
--- The queries of batches. `rota.model.batches` describes how a job's context names its group.
+-- The queries of batches. A call is one run of the task function, with one batch of items. A group consists of the items that
+-- may share a call. `rota.model.batches` describes how a job's context names its group.
 --
--- An item is scheduled for its own time plus the wait of its group, so that more items can arrive. When a batch is full, one
--- item is queued early and marked with `leads`. The worker that claims this item collects the other items for the same call.
+-- An item's own time is when it would be due without a batch. The item is scheduled for its own time plus the wait of its
+-- group, so that more items can arrive. When a batch is full, one item is queued early and marked with `leads`. This item is
+-- the leader. The worker that claims the leader collects the other items for the same call.
 --
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
--- attempts used.
+-- attempts used. An item is new if it has used no attempt.
 --
 -- `(select :now)` lets Postgres evaluate the time once for the whole statement. `{greatest}` and `{least}` are the database's
 -- functions for the larger and the smaller value.
@@ -22,8 +24,9 @@ substr(context, 3, 11) = 'rota.batch"'
 coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 
 -- fragment: in_slack
--- Whether a requeued item waits only for its `Completion.slack`. `not_before` is then its due time without the slack. The bound
--- of half a second ignores a stale `not_before`, which an earlier release of Rota may have left.
+-- Whether a requeued item waits only for its slack. The slack (`Completion.slack`) is an extra delay of at most half a second,
+-- during which only a leader's call can take the item. `not_before` is the item's due time without the slack. The bound of half
+-- a second ignores a stale `not_before`, which an earlier release of Rota may have left.
 (claim > 0 and not_before <= (select :now) and due <= not_before + 500000)
 
 -- fragment: own_time_has_come
@@ -32,8 +35,8 @@ coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 (state <> 'scheduled' or due <= (select :now) + {item_wait} or {in_slack})
 
 -- fragment: due_after_links
--- The due time of a job whose last link is counted now. If the job is an item, its wait begins now, but takes at most half of
--- the time until the job expires.
+-- The due time of a job that stops waiting for other jobs now. If the job is an item, its wait for a batch begins now, but
+-- takes at most half of the time until the job expires.
 {greatest}(coalesce(not_before, 0), (select :now),
            (select :now) + {least}({item_wait}, (coalesce(expires_at, :never) - (select :now)) / 2))
 
@@ -49,9 +52,11 @@ coalesce(:run_at, :now + :delay) + case when coalesce(:run_at - :now, :delay) > 
 and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 
 -- fragment: joins_claim
--- Whether an `ItemClaim` takes this job. The job must have used `:number` attempts, the worker must be registered, and none of
--- the pauses `:names` may be in force. For retried items, the bound `:until` keeps the search from reading through a backlog of
--- new items.
+-- Whether an `ItemClaim` takes this job. The job must have used `:number` attempts, and its `spared` must match
+-- `ItemClaim.spared`. The worker must be registered, and none of the pauses `:names` may be in force.
+--
+-- `:until` is the latest due time to consider. In a claim of retried items, this bound keeps the search from reading through a
+-- backlog of new items.
 {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
   and coalesce(spared, 0) = :spared
   and exists (select 1 from rota_workers where id = :worker)
@@ -70,8 +75,8 @@ update rota_jobs set leads = null where id in :ids and leads and worker = :worke
 select id, state, claim from rota_jobs where {may_join} and claim = excused order by due, id
 
 -- fragment: batch_is_full
--- Whether at least `:many` new items wait, and no item is on its way to collect them. An item is on its way if the oldest item
--- is no longer scheduled, or if a due item has `leads`.
+-- Whether at least `:many` new items wait, and no call is about to collect them. A call is about to collect them if the oldest
+-- new item is no longer scheduled, or if the group has a leader that is due.
 case when coalesce((select state from ({new_items} limit 1) as oldest), 'scheduled') <> 'scheduled' then false
      when (select count(*) from ({new_items} limit :many) as waiting) < :many then false
      else not exists (select 1 from rota_jobs where {in_group} and due <= (select :now) and leads)

@@ -1,7 +1,7 @@
 """Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry.
 
 A link leads from a job to a parent, which is any job that it waits for. So for a link that a step has made, the "parent" is the
-child that the step enqueued. queries.sql describes the kinds and stages of links.
+child that the step enqueued. queries.sql describes the kinds and stages of links, and defines gathers, waits and marks.
 
 The parameter `callers` is true if the queries run in the caller's transaction, and false on the store's own connection.
 """
@@ -101,16 +101,16 @@ class Linker:
         yield from self._items.start_steps(results)
 
     def _link_steps(self, results: Sequence[Inserted], callers: bool) -> Steps[None]:
-        # The position in the call of each job that did not exist before.
+        # The position in the call of each job, except the jobs that were skipped because another job has their key.
         order: dict[str, int] = {}
         for result in results:
             if not result.existed:
                 order.setdefault(result.id, len(order))
-        # `adopt_linked` leaves out the jobs of a resent insert, which have their links already.
-        added: set[str] = set()
+        # If this insert was resent, its jobs are in `order` but have their links already. `adopt_linked` leaves such jobs out.
+        to_link: set[str] = set()
         for batch in batches([id for id in self._linked if id in order]):
-            added.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
-        ids = sorted(added, key=order.__getitem__)
+            to_link.update(id for (id,) in (yield "adopt_linked", {"ids": batch}))
+        ids = sorted(to_link, key=order.__getitem__)
         sequences = {id: name for id in ids if (name := self._linked[id].sequence) is not None}
         links = yield from _join_sequences(sequences)
         for batch in batches([id for id in ids if id in self._halting]):
@@ -122,7 +122,7 @@ class Linker:
                 if comes_later or is_malformed:
                     raise unknown_parent(id, each.parent)
                 links.append(NewLink(id, AFTER, n, each.parent, each.strict, each.output))
-        yield from _put_links(links, order, callers=callers)
+        yield from _put_links(links, own=order, callers=callers)
         for batch in batches(ids):
             if missing := (yield "missing_parent", {"ids": batch}):
                 raise unknown_parent(*missing[0])
@@ -133,7 +133,7 @@ def link_children(job: str, name: str, children: Sequence[str], numbers: Iterabl
     """Link a running job to the jobs that its step has just inserted. By default they are numbered from 1."""
     numbered = enumerate(children, 1) if numbers is None else zip(numbers, children, strict=True)
     links = [NewLink(job, name, n, child, output=True) for n, child in numbered]
-    yield from _put_links(links, set(children), callers=False, count=False)
+    yield from _put_links(links, own=set(children), callers=False, count=False)
     yield "add_waits", {"job_id": job, "number": len(links)}
 
 
@@ -142,23 +142,27 @@ def retry_finished(
 ) -> list[str]:
     """Requeue locked, finished jobs, together with their children that left no result, and make the jobs wait again.
 
-    Returns the ids of all requeued jobs, children included. A job of `finished` is not requeued if its key is taken. `restart`
-    applies only to the jobs of `finished`, and not to their children.
+    Returns the ids of all requeued jobs, children included. A job of `finished` is not requeued if its key is taken.
+
+    A job keeps its saved steps, unless it had succeeded or `fresh` is true. With `restart`, the jobs of `finished` instead lose
+    what `restart` names. `restart` does not apply to their children.
     """
     retried: list[str] = []
     sequences: dict[str, str] = {}
-    links: list[NewLink] = []
-    # The jobs whose wait for a gather is deleted below. Only a gather with a timeout, or one that fails fast, has such a wait.
-    # These jobs do not wait for their children before they run, unless they also wait for a parent or a predecessor.
-    listening: set[str] = set()
-    level = dict(finished)  # first the given jobs, then their children, and so on
+    reopened: list[NewLink] = []  # the links to parents and children that have to be checked again
+    # A gather has a wait if it has a timeout or fails fast. The loop deletes such waits, and collects their jobs here. These
+    # jobs run again without first waiting for their children, unless they also wait for a parent or a predecessor.
+    had_gather_wait: set[str] = set()
+
+    # Requeue the jobs level by level: first the given jobs, then their children, and so on.
+    level = dict(finished)
     while level:
-        names = run("finished_sequences", {"ids": list(level)})
+        sequence_rows = run("finished_sequences", {"ids": list(level)})
         run("keep_outcomes", {"ids": list(level)})
-        moved = {id for id, *_ in run("retry_finished", {"ids": list(level), "now": now})}
-        ids = sorted(moved)
+        requeued = {id for id, *_ in run("retry_finished", {"ids": list(level), "now": now})}
+        ids = sorted(requeued)
         retried += ids
-        sequences |= {id: name for id, name in names if id in moved}
+        sequences |= {id: sequence for id, sequence in sequence_rows if id in requeued}
         with releasing_ids(run, ids):
             # Delete each signal whose value the job rejected, together with the wait for it.
             for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
@@ -168,45 +172,53 @@ def retry_finished(
             else:
                 forget(run, ids, restart)
                 restart = None
-        waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
-        listening.update(id for id, name in waits if name.endswith(TAGS[GATHER]))
+        deleted_waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
+        had_gather_wait.update(id for id, name in deleted_waits if name.endswith(TAGS[GATHER]))
         run("delete_predecessors", {"ids": ids})
-        reopened = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
-        links += reopened
-        level = _lock_repeated(run, _repeatable_children(run, reopened))
+        reopened_in_level = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
+        reopened += reopened_in_level
+        level = _lock_repeated(run, _repeatable_children(run, reopened_in_level))
+
+    # A job that had halted its sequence has kept its place there. The other retried jobs join their sequences only in
+    # `_join_sequences`, so `in_sequences` finds just the halted jobs. They are needed only to filter the reopened links.
     halted: set[str] = set()
-    # The other retried jobs join their sequences only below. So a job that is in a sequence now is one that had halted it.
-    if links:
+    if reopened:
         halted = {id for (id,) in run("in_sequences", {"ids": retried})}
-    predecessors = run_steps(run, _join_sequences(sequences))
-    if links:
-        links = _without_parents_behind(run, _following_newest(run, links), halted)
+    predecessor_links = run_steps(run, _join_sequences(sequences))
+
+    # Store the links, and make the jobs wait for them.
+    if reopened:
+        reopened = _without_parents_behind(run, _following_newest(run, reopened), halted)
         run("restore_outcomes", {"ids": retried})
-    all_links = links + predecessors
-    run_steps(run, _put_links(all_links, (), callers=False))
-    if links:
+    all_links = reopened + predecessor_links
+    run_steps(run, _put_links(all_links, own=(), callers=False))
+    if reopened:
         run("mark_missing_children", {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE})
-    if linked := [id for (id,) in run("linked_jobs", {"ids": retried})]:
-        listening.difference_update(link.job for link in all_links if link.name == AFTER)
-        run("count_waits", {"ids": linked})
-        run("begin_waiting", {"ids": [id for id in linked if id not in listening]})
+    if linked_jobs := [id for (id,) in run("linked_jobs", {"ids": retried})]:
+        # A job with a link to a parent or a predecessor has to wait in any case.
+        had_gather_wait.difference_update(link.job for link in all_links if link.name == AFTER)
+        run("count_waits", {"ids": linked_jobs})
+        run("begin_waiting", {"ids": [id for id in linked_jobs if id not in had_gather_wait]})
     return retried
 
 
 @contextmanager
 def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
-    """Release the ids of the messages that the `with` block deletes from these jobs, so that senders can post them again."""
+    """Release the id of each message that the `with` block deletes, so that a sender can post a message with that id again.
+
+    The parameter `ids` has the ids of the jobs whose messages may be deleted.
+    """
     params = {"ids": ids, "name": ID_PREFIX}
     before = run("message_arrivals", params)
     yield
-    # In `message_arrivals`, the row of a message has no value. The row of the message's id has a value, and the same arrival as
-    # the message.
-    message_ids = [(job, name, arrival, value) for job, name, arrival, value in before if value is not None]
-    if not message_ids:
+    # A message and the record of its id are separate rows of `message_arrivals`, with the same job and time of arrival. Only
+    # the record of the id has a value.
+    id_records = [(job, name, arrival, value) for job, name, arrival, value in before if value is not None]
+    if not id_records:
         return
-    lost = _message_arrivals(before) - _message_arrivals(run("message_arrivals", params))
-    for job, name, arrival, value in message_ids:
-        if (job, arrival) in lost:
+    deleted = _message_arrivals(before) - _message_arrivals(run("message_arrivals", params))
+    for job, name, arrival, value in id_records:
+        if (job, arrival) in deleted:
             run("delete_named", {"job_id": job, "names": [name]})
             # If the message was posted to a key, the value names the lasting key that also records its id.
             if lasting_key := msgspec.json.decode(value):
@@ -220,7 +232,7 @@ def _message_arrivals(rows: Iterable[Row]) -> set[tuple[str, Micros]]:
 
 
 def delete_steps(run: Run, ids: list[str]) -> None:
-    """Delete the steps, signals, items and versions of these jobs."""
+    """Delete the steps, signals, stream items and versions of these jobs."""
     if ids:
         run("delete_steps", {"ids": ids} | TAGS)
         run("clear_streams", {"ids": ids} | TAGS)
@@ -228,9 +240,12 @@ def delete_steps(run: Run, ids: list[str]) -> None:
 
 
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
-    """Delete what `restart` names from each of these jobs: steps, signals, and the values of stream items."""
+    """Delete what `restart` names from each of these jobs: steps, signals, and the values of stream items.
+
+    The signals in `restart.signals` are kept: they are stored again under their new names.
+    """
     for id in ids:
-        kept = []  # the signals that are stored again, under their new names
+        kept = []
         for old, new in restart.signals:
             kept += [(new, value, arrival) for value, arrival in run("take_signal", {"job_id": id, "name": old})]
         for names in batches(list(restart.names)):
@@ -246,31 +261,35 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:
     """Make the followers of these retried jobs wait for them again. Return those followers, locked.
 
-    A link is reopened only if its follower is not running and has not yet gone on past the link.
+    A link is reopened only if its follower is unfinished, is not running, and still needs the link. That is so in these cases:
+
+    - The follower has saved no step after the link. For a link named `AFTER`, this means that it has saved no step at all.
+    - The link belongs to a step that has other unfinished children.
+    - The follower is itself among the retried jobs.
     """
     rows = run("ended_follower_links", {"ids": retried})
-    found = [(new_link(*link), last_step, is_awaited) for *link, last_step, is_awaited in rows]
+    found = [(new_link(*link), last_step, follower_is_awaited) for *link, last_step, follower_is_awaited in rows]
     if not found:
         return []
     states = run("lock_unfinished", {"ids": list({link.job for link, _, _ in found})})
-    waiting = {id for id, state in states if state != State.RUNNING}
-    # A follower that has saved a later step still needs a link if the link's step has other unfinished children.
+    not_running = {id for id, state in states if state != State.RUNNING}
+    # For the second case, look up the steps that have unfinished children.
     with_later_steps = list({link.job for link, last_step, _ in found if link.name not in (last_step, AFTER)})
-    gathering: set[tuple[str, str]] = set()
+    open_steps: set[tuple[str, str]] = set()
     if with_later_steps:
-        gathering = {(job, name) for job, name in run("open_steps", {"ids": with_later_steps})}
+        open_steps = {(job, name) for job, name in run("open_steps", {"ids": with_later_steps})}
     is_behind = cache(partial(_is_behind_in_sequence, run))
     retried_ids = set(retried)
     links = []
-    for link, last_step, is_awaited in found:
-        # For a follower without steps, `last_step` is the empty name, which equals `AFTER`.
-        is_still_needed = link.name == last_step or (link.job, link.name) in gathering or link.job in retried_ids
-        if link.job not in waiting or not is_still_needed:
+    for link, last_step, follower_is_awaited in found:
+        # `AFTER` is the empty string, and so is the `last_step` of a follower without steps.
+        is_still_needed = link.name == last_step or (link.job, link.name) in open_steps or link.job in retried_ids
+        if link.job not in not_running or not is_still_needed:
             continue
-        if is_awaited and is_behind(link.parent):  # the parent may be waiting for this follower
+        if follower_is_awaited and is_behind(link.parent):  # the parent and the follower might wait for each other
             continue
         links.append(link)
-    run_steps(run, _put_links(links, retried_ids, callers=False))
+    run_steps(run, _put_links(links, own=retried_ids, callers=False))
     followers = list({link.job for link in links})
     run("count_waits", {"ids": followers})
     return followers
@@ -281,7 +300,7 @@ def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
     gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
     repeatable = set()
     for job, name in gathers:
-        # Look for the gather's mark. `"number": -1` starts the search before link 0.
+        # Look for the mark `AT_MOST_ONCE`, which may be link 0 or link 1. `"number": -1` starts the search before link 0.
         marks = run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
         if not marks:
             repeatable.add((job, name))
@@ -330,7 +349,8 @@ def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[s
 def _is_behind_in_sequence(run: Run, job: str) -> bool:
     """Return whether a job has a predecessor, or waits directly or indirectly for a job that has one.
 
-    Only such a job can be waiting for its own follower.
+    Only such a job can be waiting for its own follower. For example, a retry puts a job at the end of its sequence, which may
+    be behind one of the job's followers.
     """
     seen, level = {job}, [job]
     while level:
@@ -352,15 +372,16 @@ def links_json(links: Iterable[NewLink], awaited: Collection[str]) -> str:
 
 
 def batches(items: list[T]) -> Iterator[list[T]]:
+    """Split a list into parts that each fit in one query."""
     return (items[at : at + MAX_JOBS] for at in range(0, len(items), MAX_JOBS))
 
 
 def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
     """Store links, and mark each parent as awaited if that is possible without delaying another transaction.
 
-    `own` has the jobs that this transaction has inserted, which can always be marked. A parent that cannot be locked stays
-    unmarked, and `promote` opens its link later. With `count`, a link that has already ended and cancels nothing is stored as
-    counted.
+    `own` has jobs that this transaction has inserted or requeued, which can always be marked. Any other parent stays unmarked
+    if it cannot be locked, and `promote` opens its link later. With `count`, a link that has already ended and cancels nothing
+    is stored as counted.
     """
     for batch in batches(links):
         parents = {link.parent for link in batch}

@@ -15,12 +15,25 @@
 -- `name > ''` and `n = 0` is a saved step, which has a `position` and no parent.
 --
 -- `name > ''` and `n > 0` is a link to a child that the step enqueued. The job waits for the child, so the child's id is in the
--- column `parent`. Without a parent, such a row is a signal, a message, an item of a stream or a mark. A mark records a fact
--- about a step, under the step's name plus a suffix.
+-- column `parent`. Without a parent, such a row is a signal, a message, an envelope, an item of a stream or a mark.
+--
+-- A gather is a step that enqueues children and waits for them.
+--
+-- A wait records that a job waits for a signal, or for a gather that has a timeout or fails fast. The column `waits` is
+-- something else: the number of links to other jobs that a job still waits for.
+--
+-- A mark records a fact about a step, under the step's name plus a suffix. A mark that the job saves is link 0 of that name,
+-- like a step. A mark that `mark_gather` adds is link 1.
+--
+-- An envelope has what is needed to pass an unread message on to the next job of its key.
+--
+-- A halted job is a failed job that holds up its sequence.
 --
 -- A link's stage is 'new' until its parent is marked as `awaited`, 'open' until the parent finishes, 'ended' until the link is
--- subtracted from its job's `waits`, and then 'counted'. A link is 'abandoned' if its job was cancelled, so that the child must
--- be cancelled too. While a job waits, `not_before` has its own due time.
+-- subtracted from its job's `waits`, and then 'counted'. While a job waits, `not_before` has its own due time.
+--
+-- When a job is cancelled, its links to unfinished children become 'abandoned', which means that those children must be
+-- cancelled too. An envelope becomes 'abandoned' when its job ends. The trigger `rota_job_ended` makes both changes.
 --
 -- If a succeeded job has a reason and no result, its result was dropped.
 --
@@ -94,7 +107,8 @@ order by job
 limit :limit
 
 -- name: waiting
--- The number of each job's links to parents: all, those that succeeded, and those that have finished.
+-- Three counts for each job: its links that have a parent, those whose parent succeeded, and those whose parent has finished.
+-- If `:name` is not null, only the links with that name count.
 select job, count(*), count(*) filter (where stage in ('ended', 'counted') and outcome = 'succeeded'),
        count(*) filter (where stage in ('ended', 'counted'))
 from rota_links
@@ -102,13 +116,13 @@ where job in :ids and parent is not null and (:name is null or name = :name)
 group by job
 
 -- name: adopt_linked
--- Mark these newly inserted jobs as having links, by setting `waits`, and return their ids. A job of a resent insert has the
--- mark already, and is not returned.
+-- Set `waits` on these newly inserted jobs, which shows that they have links, and return their ids. A job of a resent insert
+-- has `waits` already, and is not returned.
 update rota_jobs set waits = 0 where id in :ids and waits is null
 returning id || ''
 
 -- name: await
--- Mark those of these jobs that are unfinished as awaited, and return their ids. The row is written even if it has the mark, so
+-- Set `awaited` on those of these jobs that are unfinished, and return their ids. A row is written even if it has the flag, so
 -- that a transaction with an older snapshot cannot finish the job without seeing its new links.
 update rota_jobs set awaited = true where id in :ids
 returning id || ''
@@ -134,8 +148,8 @@ set state = 'scheduled', not_before = due, due = :never
 where id in :ids and waits > 0
 
 -- name: release_linked
--- Queue or schedule each of these jobs that has nothing left to wait for, and return whether it is queued. For an item of a
--- batch, also return the beginning of its context.
+-- Queue or schedule each of these jobs that has nothing left to wait for. Return its id and whether it is queued. For an item
+-- of a batch, also return the beginning of its context.
 update rota_jobs
 set state = case when {due_after_links} > :now then 'scheduled' else 'queued' end, due = {due_after_links}, not_before = null,
     leads = null
@@ -155,8 +169,9 @@ set stage = 'ended',
 where parent in :ids and stage || '' in ('new', 'open')
 
 -- name: delete_links
--- Delete the links of these finished jobs, with two exceptions. An abandoned link stays until its child has been cancelled. A
--- pending envelope, whose name ends in `:name`, stays for `promote`: it may have been committed since the last statement.
+-- Delete the links of these finished jobs, with two exceptions. An abandoned link stays until its child has been cancelled. An
+-- envelope in the stage 'ended' stays for `promote` to settle, because it may have been committed since the last statement. The
+-- name of an envelope ends in `:name`.
 delete from rota_links where job in :ids and stage <> 'abandoned' and not (stage = 'ended' and name like '%' || :name)
 
 -- name: abandon_children
@@ -223,7 +238,7 @@ update rota_jobs set {steps_mark}
 where {needs_steps_mark} and exists (select 1 from rota_links where job = :job_id and name = :name and n = 0)
 
 -- name: add_waits
--- Add to the number of links that a running job has not counted.
+-- Add `:number` new links to the `waits` of a running job.
 update rota_jobs set waits = coalesce(waits, 0) + :number where id = :job_id
 
 -- name: linked_jobs
@@ -242,8 +257,8 @@ where id in :ids and sequence is not null and not coalesce({is_halted}, false)
 order by created_at, id
 
 -- name: reopen_links
--- Reset the links of these jobs that a retry has to check again to 'new', which also locks them, and return them. Two kinds of
--- link are left alone.
+-- Reset the links from these jobs to their parents and children to 'new', so that a retry checks them again. The update also
+-- locks the links, and returns them. Two kinds of link are left alone.
 --
 -- 1. A counted link that succeeded, if its parent still has the same outcome and the result was not dropped.
 -- 2. A link of a gather whose error the task has caught, if the link has an outcome or is counted.
@@ -276,7 +291,7 @@ coalesce(
 select id from rota_jobs where id in :ids and sequence is not null
 
 -- name: close_link
--- Let a reopened link to a parent keep its outcome.
+-- Undo the reopening of a link to a parent. The job does not wait for that parent again, and the link keeps its outcome.
 update rota_links set stage = 'counted' where job = :job_id and name = '' and n = :number
 
 -- name: restore_outcomes

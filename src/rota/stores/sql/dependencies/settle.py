@@ -1,6 +1,11 @@
-"""Counts the links whose parents have finished and the new signals, and queues or cancels the jobs that waited.
+"""Settles pending links, and queues or cancels the jobs that waited for them.
 
-To count a link is to subtract it from the number of links that its job waits for. queries.sql describes the stages of links.
+A link is pending in three stages. queries.sql describes the stages, and defines gathers and envelopes.
+
+- An 'ended' link is counted: it is subtracted from the number of links that its job waits for. A new signal is an 'ended' link
+  too, which has no parent and only wakes its job.
+- A 'new' link is opened: its parent is marked as awaited.
+- The child of an 'abandoned' link is cancelled. An abandoned envelope is left to `hand_over`.
 """
 
 from __future__ import annotations
@@ -59,6 +64,7 @@ def settle(database: Database, now: Micros | None) -> Settlement:
     for _ in range(_MAX_ROUNDS):
         done, more, has_envelopes = database.fast_transaction(partial(_round, limit=_MAX_LINKS - links, now=now))
         if has_envelopes and (handed := hand_over(database, now)):
+            # `hand_over` does not report how many jobs it has queued, so they count as one.
             done = Settlement(done.links + handed, done.queued + 1)
         links += done.links
         queued += done.queued
@@ -90,15 +96,16 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
             outcome, reason = State.CANCELLED, DELETED
         pending.append(_Pending(address, new_link(*link), stage, State(outcome), reason))
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
-    ended, redirected = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
-    counted, relinked = _count(send, ended, now)
+    ended, to_successors = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
+    counted, to_earlier_jobs = _count(send, ended, now)
     abandoned = [each.link for each in pending if each.stage == "abandoned" and each.link.parent]
-    stopped = _cancel_children(run, abandoned, now)
+    to_cancelled_children = _cancel_children(run, abandoned, now)
     new = [each.link for each in pending if each.stage == "new"]
-    opened = _open(run, new + stopped + relinked + redirected, now)
-    _delete_orphans(run, {link.job for link in stopped})
+    # `_open` stores each link in the stage that its parent's state calls for. That also ends the stage 'abandoned'.
+    opened = _open(run, new + to_cancelled_children + to_earlier_jobs + to_successors, now)
+    _delete_orphans(run, {link.job for link in to_cancelled_children})
     done = Settlement(counted.links + opened, counted.queued)
-    notify: list[Call] = [("notify", {})] if counted.links or stopped else []
+    notify: list[Call] = [("notify", {})] if counted.links or to_cancelled_children else []
     *_, still_pending = commit([*notify, ("links_pending", {})])
     more = bool(still_pending)
     has_envelopes = more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
@@ -130,17 +137,19 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     if not ended:
         return Settlement(0, 0), []
     jobs = {each.link.job for each in ended}
-    locked, busy, earlier = _lock_waiting(send, jobs, ended)
-    counted = [each for each in ended if each.link.job not in busy and not (each.link.n == 0 and each.link.job in earlier)]
+    locked, busy, earlier_job = _lock_waiting(send, jobs, ended)
+    # Leave out the links of the jobs that could not be locked, and each link 0 whose job must wait for an earlier job.
+    counted = [each for each in ended if each.link.job not in busy and not (each.link.n == 0 and each.link.job in earlier_job)]
     causes = _cancel_causes(counted, locked)
+    # `live` has the counted links whose jobs are unfinished and are not about to be cancelled.
     live = [each for each in counted if each.link.job in locked and each.link.job not in causes]
-    waits = Counter(each.link.job for each in live if each.link.parent is not None)
+    to_subtract = Counter(each.link.job for each in live if each.link.parent is not None)  # a signal is no part of `waits`
     wakes = _wake_calls(live, now)
     _, _, released, *later_results = send(
         [
             ("set_stage", {"rowids": [each.address for each in counted], "stage": "counted"}),
-            ("subtract_waits", {"ids": list(waits), "entries": as_json(dict(waits))}),
-            ("release_linked", {"ids": list(waits), "now": now}),
+            ("subtract_waits", {"ids": list(to_subtract), "entries": as_json(dict(to_subtract))}),
+            ("release_linked", {"ids": list(to_subtract), "now": now}),
             *wakes,
             *_cancel_calls(causes, now),
         ]
@@ -153,29 +162,30 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
         send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
     _delete_orphans(one_by_one(send), jobs - locked - busy)
 
-    relinked = [NewLink(id, AFTER, 0, other) for id, other in earlier.items()]
+    to_earlier_jobs = [NewLink(job=id, name=AFTER, n=0, parent=other) for id, other in earlier_job.items()]
     queued = {id for rows in (released, *woken) for id, is_queued, *_ in rows if is_queued}
     # A released job may be an item that fills its batch.
     if starts := start_calls((context for _, _, context in released), now):
         queued.update(id for rows in send(starts) for id, *_ in rows)
-    return Settlement(len(counted), len(queued)), relinked
+    return Settlement(len(counted), len(queued)), to_earlier_jobs
 
 
 def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tuple[set[str], set[str], dict[str, str]]:
-    """Lock the unfinished jobs among `jobs`, and return `locked`, `busy` and `earlier`.
+    """Lock the unfinished jobs among `jobs`, and return `locked`, `busy` and `earlier_job`.
 
-    `locked` has the jobs that this transaction has locked now, and `busy` has the jobs that it could not lock. `earlier` maps a
-    locked job to an earlier job of its sequence that it must still wait for. Such a job can exist, because the direct
+    `locked` has the jobs that this transaction has locked now, and `busy` has the jobs that it could not lock. `earlier_job`
+    maps a locked job to an earlier job of its sequence that it must still wait for. Such a job can exist, because the direct
     predecessor can be cancelled before its turn.
     """
+    # With `"shielded": False`, a job that the Postgres fragment `is_shielded` selects is not locked, and so counts as busy.
     calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
     if in_sequence := [each.link.job for each in ended if each.link.n == 0]:
         calls.append(("predecessors", {"ids": in_sequence}))
     unfinished, *predecessors = send(calls)
     busy = {id for id, _, is_locked in unfinished if not is_locked}
     locked = {id for id, _, _ in unfinished} - busy
-    earlier = {id: other for found in predecessors for id, other in found if other is not None and id in locked}
-    return locked, busy, earlier
+    earlier_job = {id: other for found in predecessors for id, other in found if other is not None and id in locked}
+    return locked, busy, earlier_job
 
 
 def _cancel_causes(counted: Sequence[_Pending], locked: set[str]) -> dict[str, tuple[str, str]]:
@@ -222,9 +232,9 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
     if not links:
         return []
     children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
-    cancel_waiting(run, [id for id, running, locked in children if locked and not running], ABANDONED, now)
-    run("request_cancel", {"ids": [id for id, running, locked in children if locked and running]})
-    busy = {id for id, _, locked in children if not locked}
+    cancel_waiting(run, [id for id, is_running, is_locked in children if is_locked and not is_running], ABANDONED, now)
+    run("request_cancel", {"ids": [id for id, is_running, is_locked in children if is_locked and is_running]})
+    busy = {id for id, _, is_locked in children if not is_locked}
     return [link for link in links if link.parent not in busy]
 
 
@@ -238,8 +248,9 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
         return 0
     parents = {link.parent for link in links}
     awaited = {id for (id,) in run("await_unlocked", {"ids": list(parents)})}
-    if predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
-        awaited.update(id for (id,) in run("lock_halted", {"ids": predecessors}))
+    # A predecessor that has halted its sequence is finished, but its successor must still wait for it. So it counts as awaited.
+    if unmarked_predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
+        awaited.update(id for (id,) in run("lock_halted", {"ids": unmarked_predecessors}))
     run("put_links", {"entries": links_json(links, awaited), "count": False})
     if locked_predecessors := [link.parent for link in links if link.n == 0 and link.parent in awaited]:
         run_steps(run, supersede_steps(locked_predecessors, now))

@@ -22,15 +22,16 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     found = yield "lock_debounced", key | {"job_id": job.id, "now": now}
     if not found:
         return None
-    [[id, running, created_at, due, released_by, released_key, leader_context, now]] = found
+    # If a limit has held the job and then requeued it, `held_limit` and `held_key` name that limit's partition.
+    [[id, has_started, created_at, old_due, held_limit, held_key, leader_context, now]] = found
     assert now is not None
-    # A job that runs, or may have steps, cannot be overwritten. It gives up its key to the new job.
-    if running:
+    # `has_started` is true if the job runs or may have steps. Such a job cannot be overwritten, so it gives up its key.
+    if has_started:
         yield "release_key", {"ids": [id]}
         return None
     wanted = now + job.delay if job.run_at is None else job.run_at
     max_due = None if job.max_delay is None else created_at + job.max_delay
-    due = debounced_due(due, wanted, max_due, now)
+    due = debounced_due(old_due, wanted, max_due, now)
     expires_at = job.expires_at
     if expires_at is None and job.expires is not None:
         expires_at = max(due, now) + job.expires
@@ -39,11 +40,13 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     for call in start_calls([job.context], now, id):
         yield call
     if callers:
-        # The partitions are not rechecked here, because every claim under the limit would then wait for the caller's lock.
+        # Skip the recheck of the partition below, because every claim under the limit would then wait for the caller's lock.
+        # The job is locked already, but on Postgres `lock_holder` also notifies the workers.
         yield "lock_holder", key
         return str(id)
-    if released_by is not None:
-        yield "recheck_partitions", {"partitions": as_json([(released_by, released_key)]), "now": now}
+    # The overwritten job may not use the capacity for which it was requeued, so the partition must look for another held job.
+    if held_limit is not None:
+        yield "recheck_partitions", {"partitions": as_json([(held_limit, held_key)]), "now": now}
     # If the overwritten job led a batch, that batch may still be full and need a new leader.
     for call in start_calls([leader_context], now):
         yield call
@@ -60,10 +63,12 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
     found = yield "debounced_predecessor", {"task": job.task, "key": job.key, "job_id": job.id}
     if found:
         [[predecessor, is_running]] = found
-        if not (is_running or callers):
+        may_supersede = not (is_running or callers)
+        if may_supersede:
             locked = yield "await_unlocked", {"ids": [predecessor]}
             if locked and (yield from supersede_steps([predecessor], now)):
                 return
+        # The predecessor stays, so the new job waits for it. This query takes the predecessor's id as `job_id`.
         yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
     elif callers:
         # Above `read committed`, the caller's snapshot may hide a predecessor. A placeholder link then makes `promote` look for

@@ -3,6 +3,8 @@
 An insert takes a key in two steps. It first reserves the key by storing it as already expired, which makes concurrent inserts
 of that key wait. Once the job is added, the insert confirms the key by setting the real expiry time. So a key never blocks
 later inserts unless its job was added, even if the caller commits after an error or a cancellation.
+
+A key's name (`KeyName`) is the pair of its task and the key itself.
 """
 
 from __future__ import annotations
@@ -86,17 +88,21 @@ def add_requests(
 ) -> list[Inserted]:
     """Call `add` to insert all jobs except the jobs of repeated requests, and store the keys of the new requests.
 
-    A request is repeated if its key is already stored, or if an earlier request in `jobs` has the same key. `request.first`,
-    the id of a request's first job, tells such requests apart.
+    A request is a group of jobs that was sent with an idempotency key. The request is repeated if its key is already stored, or
+    if an earlier request in `jobs` has the same key. Two requests with the same key differ in `request.first`, which is the id
+    of a request's first job.
     """
-    firsts = {job.request.key: job.request for job in reversed(jobs) if job.request}  # the first request with each key
-    new_keys, ids = _reserve_requests(run, {key: request.first for key, request in firsts.items()})
+    earliest = {job.request.key: job.request for job in reversed(jobs) if job.request}  # the earliest request with each key
+    # `original_ids` has the job ids of each key's original request. The new keys are added once their jobs are inserted.
+    new_keys, original_ids = _reserve_requests(run, {key: request.first for key, request in earliest.items()})
+    # For each new key, the ids that the request's jobs get, by their positions in the request.
     ids_by_position: dict[str, dict[int, str]] = {key: {} for key in new_keys}
 
     to_add = []
     for job in jobs:
         request = job.request
-        if not request or (request.key in ids_by_position and request.first == firsts[request.key].first):
+        # The job of a request is added only if the key is new, and the request is the earliest with that key.
+        if not request or (request.key in ids_by_position and request.first == earliest[request.key].first):
             to_add.append(job)
     inserted = add([replace(job, request=None) for job in to_add]) if to_add else []
     results: dict[str, Inserted] = {}
@@ -107,17 +113,19 @@ def add_requests(
 
     entries = []
     for key, added in ids_by_position.items():
-        ids[key] = list(added.values())
-        first = firsts[key]
-        entries.append(KeyEntry(NO_TASK, key, first.first, digest=first.digest, jobs=ids[key], span=REQUEST_SPAN))
+        original_ids[key] = list(added.values())
+        original = earliest[key]
+        entries.append(
+            KeyEntry(NO_TASK, key, job=original.first, digest=original.digest, jobs=original_ids[key], span=REQUEST_SPAN)
+        )
     if entries:
         run("confirm_keys", {"entries": as_json(entries), "now": now})
 
     # A job of a repeated request gets the id at its position in the original request, or the last id if there is none.
     for job in jobs:
         if job.request and job.id not in results:
-            original = ids[job.request.key]
-            id = original[min(job.request.position, len(original) - 1)]
+            ids = original_ids[job.request.key]
+            id = ids[min(job.request.position, len(ids) - 1)]
             results[job.id] = Inserted(id, existed=id != job.id)
     return [results[job.id] for job in jobs]
 
@@ -152,24 +160,24 @@ def _name(job: NewJob) -> KeyName | None:
 def reserve_steps(jobs: dict[KeyName, NewJob], now: Micros | None) -> Steps[dict[KeyName, str]]:
     """Reserve each key that is free or has expired. For each of the other keys, return the id of the job that holds it."""
     holders: dict[KeyName, str] = {}
-    left = dict(sorted(jobs.items()))  # one order keeps concurrent batches from deadlocking
+    left = dict(sorted(jobs.items()))  # one order keeps concurrent inserts from deadlocking
     while left:  # a key may be deleted or taken between two queries
         entries = as_json([(*name, job.id) for name, job in left.items()])
-        added = {id for (id,) in (yield "reserve_keys", {"entries": entries})}
-        left = {name: job for name, job in left.items() if job.id not in added}
+        reserved_for = {id for (id,) in (yield "reserve_keys", {"entries": entries})}
+        left = {name: job for name, job in left.items() if job.id not in reserved_for}
         if not left:
             break
-        taken = yield "find_keys", {"entries": as_json(list(left)), "now": now}
-        for at, *fields in taken:
-            key = key_of_row(fields)
-            id = left[key.name].id
-            # A confirmed key that names this very job comes from a repeated insert, and counts even if it has expired. A key
-            # that is only reserved has a `created_at` of 0.
-            if key.holds_at(at) or (key.job == id and key.created_at):
-                holders[key.name] = key.job
-                del left[key.name]
-            elif (yield "reserve_expired_key", {"task": key.task, "key": key.key, "job_id": id, "now": at}):
-                del left[key.name]
+        found = yield "find_keys", {"entries": as_json(list(left)), "now": now}
+        for store_now, *fields in found:
+            stored = key_of_row(fields)
+            id = left[stored.name].id
+            # A confirmed key that names this very job comes from a resent insert, and counts even if it has expired. A key is
+            # confirmed if its `created_at` is not 0.
+            if stored.holds_at(store_now) or (stored.job == id and stored.created_at):
+                holders[stored.name] = stored.job
+                del left[stored.name]
+            elif (yield "reserve_expired_key", {"task": stored.task, "key": stored.key, "job_id": id, "now": store_now}):
+                del left[stored.name]
     return holders
 
 

@@ -31,7 +31,7 @@ where task = :task and key = :key and expires_at <= :now
 returning 1
 
 -- name: confirm_keys
--- Let reserved keys last for their spans from now, or forever without one.
+-- Confirm reserved keys. Each key expires after its span, counted from now. A key without a span never expires.
 insert into rota_keys (task, key, job, created_at, expires_at, digest, jobs)
 select task, key, job, :now, :now + span, digest, jobs from ({key_entries}) as e where true
 {or_replace_key}
@@ -55,7 +55,7 @@ select task, key, job, created_at, expires_at, digest, jobs from ({key_entries})
 {or_replace_key}
 
 -- name: extend_keys
--- Among the first `:limit` expired keys, extend each key of a request that still has a stored job.
+-- Among the first `:limit` expired keys, extend each request's idempotency key if one of the request's jobs is still stored.
 update rota_keys set expires_at = :now + :span where {first_expired_keys} and {request_has_job} returning 1
 
 -- name: prune_keys

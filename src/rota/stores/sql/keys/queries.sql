@@ -11,11 +11,12 @@
 
 -- name: lock_debounced
 -- Lock and return the job that has this unique key. If the new job `:job_id` is already stored, the insert was resent. The
--- query then finds nothing, because a resent insert must not replace a later call.
+-- query then finds nothing, because a resent insert must not replace a later call. The update takes the lock, and sets
+-- `key_waiting`, which a debounced job must have.
 --
 -- The columns are: the id; whether the job counts as running; its creation time; its own due time; the limit and the key of the
--- partition that released it, if any; its context, if it leads a full batch; and the current time. A job that may have steps
--- counts as running, because its steps belong to its present arguments.
+-- partition that held and then requeued it, if any; its context, if it leads a full batch; and the current time. A job that may
+-- have steps counts as running, because its steps belong to its present arguments.
 update rota_jobs
 set key_waiting = true
 where key = :key and task = :task and (select true from rota_jobs where id = :job_id) is null

@@ -1,5 +1,8 @@
 """Runs a claim under limits as a series of transactions that release held jobs and claim queued ones.
 
+A partition is the part of a limit that applies to one key. A partition that holds jobs has a time for its next recheck, and is
+due once that time has come. In a recheck, the partition releases held jobs if it has capacity: the jobs become queued again.
+
 The transactions are separate to keep the lock order. A transaction that releases held jobs skips the partitions that are
 locked. A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
 """
@@ -72,43 +75,48 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
         available_at = database.read(*context.next_available)
         if not _has_work(database, context):
             # Nothing was claimed or held, and there is nothing more to claim.
-            return AdmissionResult([], {}, 0, False, False, time_until_available(available_at))
+            return AdmissionResult(
+                claimed=[], places={}, held=0, reserved=False, more=False, next_in=time_until_available(available_at)
+            )
     claims: list[Claimed] = []
     permits: dict[str, Permits] = {}
     # The factor by which each partition's next release is enlarged. It grows when released jobs did not start there.
     multipliers: dict[Partition, int] = {}
-    held = releases = 0
-    limited = reserved = other_queues = False
-    more = True
+    held = rechecks = 0
+    limited = prefetch_refused = released_to_other_queues = False
+    more = True  # whether more jobs may be waiting than this call has examined
     next_in = None
     starts = None
     for _ in range(MAX_STEPS):
-        step = database.fast_transaction(partial(claim, context, len(claims), limited, releases < MAX_RECHECKS))
+        may_release = rechecks < MAX_RECHECKS
+        step = database.fast_transaction(partial(claim, context, len(claims), limited, may_release))
         # The step claimed nothing, because partitions must release their held jobs first. Then the claim is tried again.
         if step.due:
-            releases += 1
+            rechecks += 1
             next_in = 0
-            other_queues |= database.fast_transaction(partial(release_held_jobs, context, multipliers))
+            released_to_other_queues |= database.fast_transaction(partial(release_held_jobs, context, multipliers))
             continue
         claims += step.claimed
         advance(request.rotation, step.claimed)
         permits.update(step.permits)
         held += step.held
         limited |= step.limited
-        reserved |= step.reserved
+        prefetch_refused |= step.reserved
         next_in = step.next_in
         for partition in step.skipped:
             multipliers[partition] = multipliers.get(partition, 1) * REQUEUE_FACTOR
-        may_release_more = step.skipped and releases < MAX_RECHECKS
-        # The loop goes on only through the `continue` below. It stops once a step has reserved start times, because another
-        # step would make those jobs late. It also stops once the claimed arguments may have reached `max_bytes`.
+        may_release_more = step.skipped and rechecks < MAX_RECHECKS
+        # Claim again, except in three cases:
+        # - There is nothing more to claim, and no skipped partition may release more jobs.
+        # - The step has reserved start times. Another step would make those jobs late.
+        # - The claimed arguments may have reached `max_bytes`.
         if step.exhausted and not may_release_more:
-            more = other_queues
+            more = released_to_other_queues
         elif step.starts is None and not request.may_be_cut(job.args for job in claims):
             continue
         starts = step.starts
         break
-    return AdmissionResult(in_start_order(request.rotation, claims), permits, held, reserved, more, next_in, starts)
+    return AdmissionResult(in_start_order(request.rotation, claims), permits, held, prefetch_refused, more, next_in, starts)
 
 
 def reserve_starts(
@@ -121,8 +129,8 @@ def reserve_starts(
 
     def reserve(send: Send, commit: Send) -> Reserved:
         sizes, locked = lock_partitions(context, {each for needed in jobs.values() for each in needed}, len(jobs), send)
-        admission = admit(candidates, sizes, locked.usage, locked.now, len(jobs), starts=len(jobs), horizon=RETRY_HORIZON)
-        commit(partition_update_calls(locked, sizes, admission.usage, (), (), reserves=True))
+        admission = admit(candidates, sizes, locked.usage, locked.now, slots=len(jobs), starts=len(jobs), horizon=RETRY_HORIZON)
+        commit(partition_update_calls(locked, sizes, admission.usage, holders=(), skipped=(), reserves=True))
         return locked.reserved(admission.starts, sizes)
 
     return database.fast_transaction(reserve)
@@ -178,7 +186,8 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
             more = send([_release_call(partitions, count, skip=skip) for count, partitions in by_count.items()])
             jobs += [job for result in more for job in result]
 
-    # Other workers are woken for the released jobs that this worker may not claim itself.
+    # Other workers are woken for the released jobs that this worker may not claim itself. If this worker skips some tasks, that
+    # may be any of the jobs.
     queues = [queue for queue, _ in jobs]
     other_queues = not set(request.queues).issuperset(queues)
     own_capacity = 0 if request.skip_tasks else max(request.starts, min(request.slots, request.limit))
@@ -197,11 +206,11 @@ def _plan_release(
         size = size_of(partition, sizes, state.usage)
         # This is `now` if the partition has capacity, and `None` if a running job must end first.
         available_at = state.available_at(size, state.usage, now)
-        starts = 1
-        wanted = state.usage.wanted
+        rate_starts = 1  # how many held jobs can start; used only for a rate limit
+        wanted = state.usage.wanted  # the cost of a job that a rate limit holds
         if isinstance(size, Rate) and available_at is not None:
-            starts = _starts_to_release(request, size, state.usage, now)
-            if starts:
+            rate_starts = _starts_to_release(request, size, state.usage, now)
+            if rate_starts:
                 available_at = now
                 wanted = None  # the job that wanted these units may be gone; if not, it is held again
             elif request.starts:
@@ -212,11 +221,11 @@ def _plan_release(
             plan.unknown.append(partition)
             recheck_at = now
         elif available_at == now:
-            free_permits = size.most - state.usage.running if isinstance(size, Concurrency) else starts
-            count = min(free_permits * multipliers.get(partition, 1), _RELEASE_BATCH)
+            capacity = size.most - state.usage.running if isinstance(size, Concurrency) else rate_starts
+            count = min(capacity * multipliers.get(partition, 1), _RELEASE_BATCH)
             plan.by_count.setdefault(count, []).append(partition)
             # If `_RELEASE_BATCH` has cut the release short, the partition stays due for the rest.
-            if count < free_permits:
+            if count < capacity:
                 recheck_at = now
         elif available_at is not None:
             recheck_at = min(recheck_at, available_at)
@@ -230,7 +239,11 @@ def _plan_release(
 def _release_in_turn_calls(
     context: AdmissionContext, rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], send: Send
 ) -> list[Call]:
-    """Return the query that requeues held jobs in turn. All are chosen first, so that no key has the same turn twice."""
+    """Return the query that requeues held jobs, with the fairness keys taking turns.
+
+    All the jobs are chosen before any is requeued, so that no key has the same turn twice. If this worker skips tasks, further
+    jobs may be chosen (see `_further_skips`), and the chosen jobs are recorded in the worker's key spans (see `note_move`).
+    """
     ids = held_in_turn(rotation, by_count, (), send)
     if ids and context.request.skip_tasks:
         [rows] = send([("waiting_positions", {"ids": ids})])

@@ -1,8 +1,11 @@
 """One transaction of a claim under limits: decides which of the first queued jobs start and which are held.
 
-The transaction locks the partitions of its candidates in sorted order, and waits for those locks. A partition that has released
-a job expects that job to use the free capacity. If the job does not start there, the partition is marked for a recheck, because
-other jobs may be held behind that job.
+A partition is the part of a limit that applies to one key. The transaction locks the partitions of its candidates in sorted
+order, and waits for those locks.
+
+In a recheck, a partition that has capacity releases held jobs: the jobs become queued again. The partition expects each
+released job to use the free capacity. If the job does not start there, the partition counts as skipped. A skipped partition is
+marked for another recheck, because other jobs may be held behind that job.
 """
 
 from __future__ import annotations
@@ -39,7 +42,7 @@ class ClaimStep(Struct, frozen=True):
     limited: bool = False
     """Whether any limit applied to a job."""
     reserved: bool = False
-    """Whether the claim stopped at a job that may not be prefetched."""
+    """Whether the claim stopped at a job that may not be prefetched, to leave the permits to other workers."""
     exhausted: bool = False
     """Whether there is nothing more to claim."""
     due: bool = False
@@ -64,26 +67,32 @@ def claim(
     has limits and so the jobs can be prefetched.
     """
     request = context.request
-    # Subtract the jobs that are already claimed from the request's `limit`, `slots`, `at_once` and `starts`.
+    # Subtract the jobs that are already claimed from the four bounds of the request:
+    # - `left`: the most jobs to claim in all.
+    # - `slots`: the most jobs to claim under a limit.
+    # - `at_once`: how many of the jobs start immediately. The others are prefetched.
+    # - `starts`: if positive, jobs under a rate limit reserve start times, and are claimed beyond `slots` up to this total.
     left = request.limit - claimed_so_far
     slots = max(0, min(request.slots, request.limit) - claimed_so_far)
     at_once = slots if request.at_once is None else max(0, request.at_once - claimed_so_far)
     starts = max(1, request.starts - claimed_so_far) if request.starts and slots else 0
-    batch = CANDIDATE_BATCH if limited and slots else (first_batch(slots, starts, request.held_per_job) or left)
+    # `first_batch` returns 0 if no slot is left. The claim then looks for up to `left` jobs to prefetch.
+    batch_size = CANDIDATE_BATCH if limited and slots else (first_batch(slots, starts, request.held_per_job) or left)
 
     # Read the candidates.
     calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
-    if batch > 0 and request.queues:
-        calls += oldest_calls(context, batch)
-    registered, due, *found = send(calls)
+    if batch_size > 0 and request.queues:
+        calls += oldest_calls(context, batch_size)
+    registered, due_rows, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)
-    if due and may_release:
+    if due_rows and may_release:
         return ClaimStep(due=True)
-    jobs, last_held_by, all_seen = choose_candidates(context, found, batch, send)
+    # `last_held_by` maps each released job to the partition that released it. `all_seen` is true if no other job is queued.
+    jobs, last_held_by, all_seen = choose_candidates(context, found, batch_size, send)
     if not jobs:
-        available_at, due = commit([context.next_available, context.any_partition_due])
-        return ClaimStep(exhausted=True, next_in=time_until_available(available_at, due))
+        available_rows, due_rows = commit([context.next_available, context.any_partition_due])
+        return ClaimStep(exhausted=True, next_in=time_until_available(available_rows, due_rows))
 
     # Lock their partitions, and decide which of them start.
     candidates = _with_partitions(context, jobs)
@@ -92,13 +101,16 @@ def claim(
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
     by_key = request.rotation is not None and request.rotation.by_key
     # Held jobs are released only `LEAD` before their start. If keys take turns or jobs have costs, queued jobs must not reserve
-    # start times further ahead than that, or they would overtake the held jobs. A partition that holds jobs has a `recheck_at`.
+    # start times further ahead than that, or they would overtake the held jobs. This applies if one of the partitions holds
+    # jobs, which it shows by having a `recheck_at`, and if no candidate is itself a released job.
     held_jobs_go_first = (
         (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
     )
     horizon = LEAD if held_jobs_go_first else HORIZON
-    admitted, held, admission = _decide(candidates, sizes, locked, slots, at_once, left, starts, horizon)
-    times = admission.starts
+    admitted, held, admission = _decide(
+        candidates, sizes, locked, slots=slots, at_once=at_once, limit=left, starts=starts, horizon=horizon
+    )
+    start_times = admission.starts
     skipped = _skipped_partitions(last_held_by, required, sizes, locked, admitted, held)
     stopped_early = len(admitted) + len(held) < len(jobs)
     limited = limited or bool(held) or any(map(required.get, admitted))
@@ -114,14 +126,14 @@ def claim(
         calls += record_turn_calls(had_turn, send)
     if request.rotation is not None and request.rotation.key_spans:
         _note_holds(request.rotation, jobs, held)
-    if times:
-        calls.append(("set_start_times", {"ids": list(times), "jobs": as_json(times)}))
+    if start_times:
+        calls.append(("set_start_times", {"ids": list(start_times), "jobs": as_json(start_times)}))
     calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
     if stopped_early or skipped:
         # Wake other workers. They may take the candidates that this claim locked but left, or the jobs that the skipped
         # partitions will release.
         calls.append(("notify", {}))
-    *_, available_at, due = commit([*calls, context.next_available, context.any_partition_due])
+    *_, available_rows, due_rows = commit([*calls, context.next_available, context.any_partition_due])
     is_full = len(admitted) >= left or (limited and len(admitted) >= slots)
     return ClaimStep(
         claimed=claims,
@@ -131,8 +143,8 @@ def claim(
         reserved=stopped_early and len(admitted) < slots,
         exhausted=stopped_early or all_seen or is_full,
         skipped=skipped,
-        next_in=time_until_available(available_at, due),
-        starts=locked.reserved(times, sizes) if times else None,
+        next_in=time_until_available(available_rows, due_rows),
+        starts=locked.reserved(start_times, sizes) if start_times else None,
     )
 
 
@@ -155,7 +167,7 @@ def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list
     for job in jobs:
         partitions = limits.instances(job.id, job.task, job.args)
         costs = limits.costs(job.id, job.task, job.args) if costly and partitions else None
-        if costly and costs is None:
+        if costly and costs is None:  # a job with invalid costs needs no partition
             partitions = ()
         if partitions not in cache:
             cache[partitions] = tuple(partition for partition in partitions if partition.limit in context.names)
@@ -197,6 +209,7 @@ def _skipped_partitions(
     held: Mapping[str, Partition],
 ) -> list[Partition]:
     """Return the partitions whose released jobs were examined but did not start there, and which still hold jobs."""
+    # A released job leaves its partition unused if it starts without needing that partition, or if another partition holds it.
     unused = {
         partition
         for id, partition in last_held_by.items()
@@ -265,7 +278,7 @@ def partition_update_calls(
     holders = set(holders)
     lead = LEAD if reserves else 0
     updates: list[PartitionUpdate] = []
-    for partition, before in locked.states.items():
+    for partition, before in locked.states.items():  # `before` is the state that was read when the partition was locked
         size = size_of(partition, sizes, before.usage)
         usage = after.get(partition, before.usage)
         available_at = before.available_at(size, usage, now)
@@ -273,7 +286,9 @@ def partition_update_calls(
         if isinstance(size, Rate) and available_at is not None:
             if available_at - lead > now:
                 available_at -= lead
-            elif partition in after and partition not in holders:  # more start times are free
+            elif partition in after and partition not in holders:
+                # The partition has just admitted a job and held none, and its next start time can already be claimed. So it has
+                # capacity now. If it holds jobs from an earlier claim, it is rechecked at once.
                 available_at = now
                 if recheck_at is not None:
                     recheck_at = now
