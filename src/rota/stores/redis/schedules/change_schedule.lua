@@ -5,7 +5,7 @@
 -- `action` is what happens to the stored schedule: "keep", "delete" or "put". With "put", `stored` is [text, next run, required
 -- layout].
 -- `before` is the declared schedule as it was read, and `after` replaces it. If `after` is nil, the declared schedule is kept,
--- unless `purge` deletes it.
+-- unless `purge` deletes it. A purge does not compare the declared schedule with `before`.
 
 local field, revision, action, stored, before, after, purge = unpack(input, 2, 8)
 if not has_revision(field, revision) then return done(pack(false)) end
