@@ -36,6 +36,7 @@ _DROP_TRIGGER = re.compile(r"drop trigger (\w+)$")
 _FUNCTION = re.compile(
     r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
 )
+"""Matches a statement that creates or changes a function, a call of `set_config`, or a `do` block."""
 _CATALOG_ONLY = re.compile(
     r"alter table \w+\s+(?:add column (?!.*\bcheck\b)|alter column \w+ (?:set default|drop identity)|set \(|rename to "
     r"|replica identity |add constraint .* not valid$)"
@@ -157,27 +158,29 @@ def compatibility(name: str, text: str) -> tuple[bool, str]:
     """Parse a script's first line. Return whether older processes can keep running after it, and the line's remark."""
     header = _COMPATIBILITY.match(text)
     assert header is not None, f"the first line of {name} does not state whether older processes can keep running"
-    # Processes older than the last release may not share a store with this release. To shut them out, the migration that has
-    # the last release's schema version counts as incompatible, whatever its first line says.
+    # `LAST_RELEASE` is the oldest release whose processes may share a store with this release. To shut out older processes, the
+    # migration with that release's schema version counts as incompatible, whatever its first line says.
     if name.startswith(f"{LAST_RELEASE.schema:04}_"):
         return False, "only those of the last release can run beside this one"
     return header["effect"] == "go on", header["remark"] or ""
 
 
 def required_version(dialect: str) -> int:
-    """Return the lowest schema version that a process must support, which is the last incompatible migration's number."""
+    """Return the lowest schema version that a process must support, which is the newest incompatible migration's number."""
     return max(number for number, name, text in queries.migrations(dialect) if not compatibility(name, text)[0])
 
 
 def is_compatible(run: Run, dialect: str) -> bool:
     """Return whether the store's schema is up to date, so that this process can use it without migrating.
 
+    The function's name refers to the store and this process, and not to compatible migrations.
+
     Raises `SchemaMismatch` if a newer Rota has run a migration that this release does not support.
     """
-    found = _stored_version(run)
-    if found > newest(dialect):
+    stored_version = _stored_version(run)
+    if stored_version > newest(dialect):
         check(run("needs", {})[0][0], dialect)
-    return found >= newest(dialect)
+    return stored_version >= newest(dialect)
 
 
 def check(needed: int, dialect: str) -> None:
@@ -195,8 +198,8 @@ def mismatch_error(run: Run | None, dialect: str, where: str) -> SchemaMismatch:
 
     `run` is `None` if there are no tables.
     """
-    found = 0 if run is None else _stored_version(run)
-    problem = f"have version {found}, and this Rota uses {newest(dialect)}" if found else "do not exist"
+    stored_version = 0 if run is None else _stored_version(run)
+    problem = f"have version {stored_version}, and this Rota uses {newest(dialect)}" if stored_version else "do not exist"
     return SchemaMismatch(f"in {where} the store's tables {problem}: run `rota migrate` as a user who may change them")
 
 
@@ -219,19 +222,19 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
 
     `sizes` maps each table to its row count. `run` is `None` if the store has no tables.
     """
-    found = 0
+    stored_version = 0
     dropped = []
     describe: Callable[[str], list[str]] = partial(locks, sizes=sizes)
     if run is not None:
         is_compatible(run, dialect)  # raises if the tables are too new
-        found = _stored_version(run)
+        stored_version = _stored_version(run)
         dropped = dropped_tables(run, dialect)
         if dialect == "sqlite":
             describe = partial(_sqlite_locks, existing=_existing_tables(run))
-    # The argument `True` means compatible: older processes can keep running after a table is restored.
-    steps = [Migration(f"restore_{name}", True, "the table was dropped", []) for name in dropped]
+    # Older processes can keep running after a table is restored.
+    steps = [Migration(f"restore_{name}", older=True, remark="the table was dropped", locks=[]) for name in dropped]
     for version, name, text in queries.migrations(dialect):
-        if version > found:
+        if version > stored_version:
             compatible, remark = compatibility(name, text)
             steps.append(Migration(name, compatible, remark, describe(_transactional(text))))
     return steps
@@ -241,17 +244,17 @@ def migrate(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[
     """Run the pending scripts and return their names. The caller's transaction must hold the migration lock."""
     if is_compatible(run, dialect):
         return []
-    found = _stored_version(run)
-    if not found:
+    stored_version = _stored_version(run)
+    if not stored_version:
         _refuse_unrecorded_tables(run, dialect)
     ran = []
     for version, name, text in queries.migrations(dialect):
-        if version <= found:
+        if version <= stored_version:
             continue
         execute_sql(_transactional(text))
         run("record_migration", {"number": version, "name": name, "now": None})
         ran.append(name)
-    if not found:
+    if not stored_version:
         # The tables were created in this transaction, so building their indexes here blocks nobody.
         for index in concurrent_indexes(dialect):
             execute_sql(index.blocking)
@@ -271,7 +274,10 @@ def _refuse_unrecorded_tables(run: Run, dialect: str) -> None:
 
 
 def locks(text: str, sizes: Mapping[str, int]) -> list[str]:
-    """Describe what a script blocks and reads on Postgres, in one line for each affected table in `sizes`."""
+    """Describe what a script blocks and reads on Postgres, in one line for each affected table in `sizes`.
+
+    A further line reports each statement whose locks are unknown: it has no recognized table, and is not known to be harmless.
+    """
     statements = queries.statements(text)
     scanned = _scanned_tables(statements)
     lines = []
@@ -335,7 +341,7 @@ def locked_tables(dialect: str, after: int) -> dict[str, bool]:
 
 
 def table_of(statement: str) -> str | None:
-    """Return the table that a statement locks, or `None` if it is not known."""
+    """Return the table that a statement locks, or `None` if this is not a kind of statement that is known to lock one."""
     for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE):
         if found := pattern.match(statement):
             return found[1]

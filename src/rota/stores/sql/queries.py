@@ -5,8 +5,9 @@ more queries, and override shared queries of the same name. A query can contain 
 
 - `{NAME}` stands for the text under `-- fragment: NAME`.
 - `:never` stands for `rota.model.NEVER`.
-- `{new.FIELD}` reads a field of the `NewJob` in `{each_job}`, and `{row.FIELD}` reads a field of an exported `JobRow` there.
-- `{end.FIELD}` is the index of a field of an `End`.
+- `{new.FIELD}` reads a field of a `NewJob` that was sent as a JSON array. The query selects such arrays from `{each_job}`.
+- `{row.FIELD}` reads a field of an exported `JobRow` in the same way.
+- `{end.FIELD}` is the index of a field in an `End`, which is also sent as a JSON array.
 
 The lists of a job's columns, such as `{unfinished_columns}`, come from `rota.model.jobs.FIELDS`; see `_lists`.
 In `{LIST_columns}`, a field stands for the column of its name, unless there is a fragment `LIST.FIELD`.
@@ -27,7 +28,10 @@ from rota.stores.shared.package_files import package_files
 from rota.stores.sql.outcomes import End
 
 IN_RANGES = "_in_ranges"
-"""The name suffix of a query's second form on Postgres. In that form, `{X}` stands for the fragment `X_in_ranges`, if any."""
+"""The name suffix of the form of a Postgres query that avoids dead index entries; see `rota.stores.postgres.ranges`.
+
+In that form, `{X}` stands for the fragment `X_in_ranges`, if any.
+"""
 AMONG_HELD = "_among_held"
 """The name suffix of a query over held jobs. In such a query, `{X}` stands for the fragment `X_among_held`, if any."""
 PREVIEW = "_preview"
@@ -104,7 +108,7 @@ def statements(text: str) -> list[str]:
 
 
 def _plain_claims(written: Mapping[str, str]) -> dict[str, str]:
-    """Return the `PLAIN` form of each claim query that has one."""
+    """Return the `PLAIN` form of each claim query that has one. `written` has the queries as they are written in the files."""
     return {
         PLAIN + name: text.replace("{ids_within_max_bytes}", "{ids_if_plain}")
         for name, text in written.items()
@@ -121,10 +125,13 @@ def _fragment_suffix(query: str) -> str:
 
 
 def _lists(written: Mapping[str, str]) -> dict[str, str]:
-    """Return the fragments that list a job's fields. A field that needs more than a copy is left to the queries.
+    """Return the fragments that list a job's fields. `written` has the other fragments.
 
     Each list has four forms. `{LIST_columns}` has the columns, and `{j.LIST_columns}` has the columns of the table `j`.
     `{new.LIST_columns}` and `{row.LIST_columns}` read the same fields from a job that was sent as JSON.
+
+    The lists that `copied` builds are for queries that copy the fields unchanged. Such a list excludes each field whose value
+    the queries have to compute themselves.
     """
     hints = get_type_hints(JobRow)
 
@@ -134,6 +141,7 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
         return {name: name if table in field.traits else absent[name] for name, field in FIELDS.items()}
 
     def copied(traits: Is, *excluded: str) -> dict[str, str]:
+        """Return the fields that have all of `traits`, except the `excluded` fields. Each is selected by its own name."""
         return {name: name for name in fields(traits) if name not in excluded}
 
     claimed = {name: name for name in Claimed.__struct_fields__}
@@ -151,11 +159,12 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
         "loaded_finished": copied(Is.FINISHED, "halt"),
     }
     fragments = {}
-    for kind, columns in lists.items():
-        fragments[f"{kind}_columns"] = ", ".join(written.get(f"{kind}.{name}", text) for name, text in columns.items())
-        fragments[f"j.{kind}_columns"] = ", ".join(f"j.{name}" for name in columns)
+    for list_name, columns in lists.items():
+        expressions = (written.get(f"{list_name}.{name}", text) for name, text in columns.items())
+        fragments[f"{list_name}_columns"] = ", ".join(expressions)
+        fragments[f"j.{list_name}_columns"] = ", ".join(f"j.{name}" for name in columns)
         for record in ("new", "row"):
-            fragments[f"{record}.{kind}_columns"] = ", ".join(f"{{{record}.{name}}}" for name in columns)
+            fragments[f"{record}.{list_name}_columns"] = ", ".join(f"{{{record}.{name}}}" for name in columns)
     return fragments
 
 

@@ -1,9 +1,12 @@
--- The named queries that every database runs unchanged.
+-- The named queries that all databases share. A database may override a query with its own query of the same name.
 --
 -- `:name` is a parameter. `:now` is the store's clock, or the time given instead. `in :names` tests against a list that is
 -- passed as one parameter. An unfinished job is a row of rota_jobs, and is running if it has a worker. A finished job is a row
 -- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permits
 -- that workers of earlier releases count. At the time `look_at`, a partition is rechecked for held jobs that can be released.
+--
+-- The queries here whose names begin with `lock_` have no locking clause. SQLite needs none, because a write transaction locks
+-- the whole database. Postgres overrides these queries.
 --
 -- Some expressions in these files look redundant, but are not:
 --
@@ -75,8 +78,9 @@ where id in :ids
 update rota_history set cancelled_by = :cause where id in :ids
 
 -- name: requeue
--- Requeue these running jobs. `:excuse` is 1 if the claim uses no attempt, and 0 if it counts as a lost attempt. `:number` is 1
--- if the job is spared, and otherwise 0. A job whose start is recorded no longer expires.
+-- Requeue these running jobs. `:excuse` is 1 if the claim uses no attempt, and 0 if it counts as a lost attempt. `:number` is
+-- added to `spared`: it is 1 if the claim counts as a failure that costs no attempt, and otherwise 0. A job no longer expires
+-- if its start was recorded during this claim.
 --
 -- The stored `losses` are first capped at the number of earlier attempts, because an older process resets a job's attempts
 -- without resetting its losses.
@@ -100,8 +104,14 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- One row: when the next scheduled job is due, when the next waiting job expires, the current time, whether links are to be
--- settled, when the next run of a stored schedule is due, and whether the caller must set a timer for the first two times.
+-- One row with six columns:
+--
+--   1. When the next scheduled job is due.
+--   2. When the next waiting job expires.
+--   3. The current time.
+--   4. Whether links are to be settled.
+--   5. When the next run of a stored schedule is due.
+--   6. Whether the caller must set a timer for the times in columns 1 and 2.
 select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers})
 
 -- name: lock_expired
@@ -256,5 +266,5 @@ having sum(jobs) <> 0
 update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
 
 -- fragment: kept_attempts
--- A job keeps the records of this many of its latest attempts. Among the older records, snoozes and releases are deleted.
+-- The record of a snooze or a release is deleted once it is this many claims old. The records of other outcomes stay.
 100

@@ -66,7 +66,11 @@ _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
 def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
-    """Return the query that inserts jobs as arrays of `NewJob`'s fields. Options that all jobs share are sent once."""
+    """Return the query that inserts jobs.
+
+    Each job is sent as an array of `NewJob`'s fields. But if all jobs have the same options, and `insert_alike` supports those
+    options, the options are sent only once.
+    """
     if len(set(map(_options, jobs))) == 1 and _fits_insert_alike(jobs[0]):
         args = {job.id: job.args for job in jobs}
         # If an id is repeated, the first job with that id must win. `args` keeps the last, so it needs distinct ids.
@@ -110,7 +114,11 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
 
 
 def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
-    """Return the claim query. If claims scan dead rows, the scan resumes after each queue's last claimed job, if known."""
+    """Return the claim query.
+
+    `scans_dead_rows` is whether the database's claims have to read past the index entries of deleted jobs. If so, the claim
+    resumes after each queue's last claimed job, if that job is known.
+    """
     queues = list(dict.fromkeys(request.queues))
     params = {"worker": request.worker, "queues": queues, "limit": request.limit, "now": now} | claim_bounds(request)
     if request.skip_tasks:
@@ -163,7 +171,8 @@ def claimed(rows: Iterable[Row]) -> list[Claimed]:
 def locked_completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
     """Return the queries of `charge_calls` and then of `completion_calls`, for use on the store's own connections.
 
-    If several queries are needed, all jobs are locked first. Locking them query by query could deadlock with a bulk change.
+    If there are charges, or if several queries write the jobs' rows, all jobs are locked first. Locking them query by query
+    could deadlock with a bulk change.
     """
     calls = completion_calls(worker, completions, now)
     charging = charge_calls(worker, completions, now)
@@ -177,8 +186,11 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
 def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()) -> list[Call]:
     """Return the queries for the completions' charges, to run before the queries for their outcomes.
 
-    `done` has the ids of the jobs that are known to have succeeded. The queries lock every partition that the transaction will
-    write, to keep the lock order.
+    A charge corrects the number of units that a job has used under a rate limit. `done` has the ids of the jobs that are known
+    to have succeeded.
+
+    Partitions must be locked in sorted order. So the first query locks every partition that the transaction will write,
+    including the partitions of the jobs' permits (`places`) and cooldowns (`closes`).
     """
     # The query checks the claim of each entry that has a job id. A job in `done` needs no check, so its id is `None`.
     entries = [
@@ -211,10 +223,11 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     continued: list[Call] = []
     for completion in completions:
         id, claim, took = completion.id, completion.claim, completion.took
-        # A fast path for the common case. The `match` below would take longer than all the other work for such a job.
+        # A fast path for the common case, a succeeded job that is kept. The `match` below would take longer than all the other
+        # work for such a job.
         if completion.outcome.__class__ is Succeeded and completion.keep:
-            dropped = completion.outcome.reason
-            succeed[id] = End(claim, took, completion.outcome.result, dropped and _storable(dropped))
+            why_no_result = completion.outcome.reason
+            succeed[id] = End(claim, took, completion.outcome.result, why_no_result and _storable(why_no_result))
             continue
         match completion.outcome:
             case Failed(failure, _, cause):
@@ -229,11 +242,11 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             case Cancelled(reason) if completion.keep:
                 text = _storable(reason)
                 fail[id] = End(claim, took, state="cancelled", reason=text, outcome="cancelled", message=text)
-            case Succeeded(result, why):
+            case Succeeded(result, why):  # the job is not kept
                 drop[id] = End(claim)
                 if result is not None or why is not None:
                     dropped_outcomes[id] = End(claim, state="succeeded", reason=why and _storable(why), result=result)
-            case Cancelled(reason):
+            case Cancelled(reason):  # the job is not kept
                 drop[id] = End(claim)
                 dropped_outcomes[id] = End(claim, state="cancelled", reason=_storable(reason))
             case Again(failure, wait, _, cause):
@@ -252,10 +265,10 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)
-        # Only a requeued item of a batch has a slack, which is added to its wait.
+        # A slack is an extra delay. Only a requeued item of a batch has one, so the job is in `requeue`.
         if completion.slack:
-            own = requeue[id].wait or 0
-            requeue[id] = replace(requeue[id], wait=own + completion.slack, own_wait=own)
+            own_wait = requeue[id].wait or 0
+            requeue[id] = replace(requeue[id], wait=own_wait + completion.slack, own_wait=own_wait)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
     calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
@@ -330,7 +343,8 @@ def release_permits_calls(completions: Sequence[Completion], now: Micros | None)
 def report_params(worker: str, running: Iterable[Report], *, shielded: bool = False) -> Params:
     """Return the parameters that store the progress of running jobs.
 
-    On Postgres, the query skips a shielded job unless `shielded` is true.
+    On Postgres, the query skips a shielded job unless `shielded` is true. A job is shielded while its row has to stay unchanged
+    for a transaction at `repeatable read` or above.
     """
     by_id = {report.id: (report.claim, report.progress) for report in running if report.progress is not None}
     return {"worker": worker, "shielded": shielded, "ids": list(by_id), "reports": as_json(by_id)}

@@ -179,7 +179,10 @@ class SqlStore(
     def _promote(self, limit: int, now: Micros | None, claimant: str | None) -> Promoted:
         """Cancel expired jobs, settle pending links and queue due jobs.
 
-        Each of these steps changes the timers, so the timers are read again after it.
+        Each of these steps changes the row of `next_due`, so that row is read again after each step.
+
+        `claimant` is the channel of an idle worker that is about to claim anyway, or `None`. For each queue of that worker, one
+        worker fewer is woken.
         """
         queued = settled = 0
         expired: tuple[tuple[str, str], ...] = ()
@@ -247,6 +250,7 @@ class SqlStore(
         if not found:
             return [], 0
         total = found[0][-1]  # the last column of each row is the job's total number of attempts
+        # The second value is the number of earlier attempts that are left out.
         return [rows.attempt(row[:-1]) for row in reversed(found)], total - len(found)
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:

@@ -1,8 +1,11 @@
 """Finds the fairness keys that have jobs to claim, in a band that has many jobs of skipped tasks.
 
-A band is the waiting jobs of one queue and priority. No index has both the key and the task, so every round of turns would read
-the skipped jobs. Instead, a worker reads the whole band now and then. For each key it remembers a span: the range of positions
-in which the key's jobs lie, not counting skipped jobs. A position is a due time and an id.
+A band is the waiting jobs of one queue and priority. A skipped task is a task whose jobs this worker leaves unclaimed, such as
+a paused or unknown task. The keys of a band take turns in rounds. In a round, each key supplies one job.
+
+No index has both the key and the task, so every round would read the skipped jobs. Instead, a worker reads the whole band now
+and then. For each key it remembers a span: the range in which the key's jobs lie, not counting skipped jobs. A span begins at a
+position, which is a due time and an id. It ends at a due time.
 
 Between these full reads, the worker reads only the jobs that were added at the end of the band. A job that arrives with an
 earlier due time gets its turn after the next full read, or as one of the oldest jobs.
@@ -24,7 +27,10 @@ RESCAN_SHARE = 0.05
 _MAX_SKIPPED = 200
 """Spans are not used for a band that has at most this many skipped jobs. The turns simply step over those jobs."""
 _MAX_KEYS = 1_000
-"""Spans are not used for a band with at least this many keys. The many jobs of a round share the cost of the skipped jobs."""
+"""Spans are not used for a band with at least this many keys.
+
+A round in such a band supplies many jobs, so reading the skipped jobs costs little per job.
+"""
 _START = (-(2**63), MIN_ID)
 """A position before every job."""
 
@@ -48,12 +54,14 @@ def extend(spans: KeySpans, suffix: str, params: Params, send: Send) -> int:
     [(due, id)], rows = send([("last_in_band" + suffix, params), ("key_spans" + suffix, params)])
     spans.end = (due, id)
     skipped = 0
-    for key, count, first_due, last_due in rows:
+    for key, job_count, first_due, last_due in rows:
         # The row without a key counts the skipped jobs.
         if key is None:
-            skipped = count
+            skipped = job_count
         else:
-            widen(spans, key, max((first_due, MIN_ID), (since, since_id)), last_due)
+            # The row has no id, so the range begins at the lowest id, but not before the position at which the query began.
+            first = max((first_due, MIN_ID), (since, since_id))
+            widen(spans, key, first, last_due)
     if len(spans.by_key) >= _MAX_KEYS:
         spans.is_useful = False
     return skipped
@@ -82,9 +90,9 @@ def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Par
     """
     keys = sorted(spans.by_key, key=lambda key: (key <= after, key))  # wraps around after the last key
     found: list[str] = []
-    count = wanted
+    keys_per_query = wanted
     while keys and len(found) < wanted:
-        asked, keys = keys[:count], keys[count:]
+        asked, keys = keys[:keys_per_query], keys[keys_per_query:]
         [rows] = send([("first_in_spans" + suffix, {**params, "entries": _spans_json(spans, asked)})])
         for key, due, id in rows:
             if id is None:
@@ -93,7 +101,7 @@ def next_keys(spans: KeySpans, after: str, wanted: int, suffix: str, params: Par
                 spans.by_key[key] = KeySpan((due, id), spans.by_key[key].last_due)
         found += [key for key in asked if key in spans.by_key]
         # If some keys had no jobs left, the next query checks twice as many.
-        count *= 2
+        keys_per_query *= 2
     return _spans_json(spans, found[:wanted])
 
 

@@ -33,7 +33,8 @@ class SqlLimits(SqlFeature):
     def _recheck_behind_skipped(self, request: ClaimRequest, now: Micros | None) -> None:
         """Recheck all partitions when a worker begins to skip a task.
 
-        The reason is that a partition may have released a job of that task, and may still be waiting for that job to start.
+        A partition may have used its free capacity to requeue a held job of that task. If no worker claims that job, the
+        capacity stays unused. The recheck lets the partition requeue other held jobs.
         """
         skipped = set[str]().union(*request.skip_tasks.values())
         if not skipped.issubset(self._skipped_by.get(request.worker, ())):
@@ -53,13 +54,13 @@ class SqlLimits(SqlFeature):
         context = AdmissionContext(ClaimRequest("", (), 0), limits, list(limits.sizes({})), now)
 
         def apply(send: Send, commit: Send) -> dict[Partition, int]:
-            sizes, locked = lock_partitions(context, units, 1, send)
-            after, granted = {}, {}
+            sizes, locked = lock_partitions(context, involved=units, job_count=1, send=send)
+            new_usage, granted = {}, {}
             for partition, usage in locked.usage.items():
                 rate = size_of(partition, sizes, usage)
                 assert isinstance(rate, Rate)
-                after[partition], granted[partition] = adjust(rate, usage, units[partition], paid_at, locked.now)
-            commit(partition_update_calls(locked, sizes, after, (), (), reserves=True))
+                new_usage[partition], granted[partition] = adjust(rate, usage, units[partition], paid_at, locked.now)
+            commit(partition_update_calls(locked, sizes, new_usage, holders=(), skipped=(), reserves=True))
             return granted
 
         return self._database.fast_transaction(apply)
@@ -78,6 +79,7 @@ class SqlLimits(SqlFeature):
         return {name: read_size(size) for name, size in self._database.read("overrides", {})}
 
     def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        # The query `set_key_sizes` ignores the entries without a size. Those keys are cleared instead.
         cleared: list[Call] = [("clear_key_size", {"name": each.name, "key": each.key}) for each in sizes if not each.size]
         self._database.send([("set_key_sizes", {"entries": rows.as_json(sizes)}), *cleared])
         partitions = [(each.name, key) for each in sizes for key in spellings(each.key)]

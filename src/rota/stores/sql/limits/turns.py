@@ -1,8 +1,13 @@
 """Chooses the jobs of a claim, and the held jobs to release, so that fairness keys and weighted queues take turns.
 
-A band is the waiting jobs of one queue and priority. A claim and a release both begin by reading the oldest jobs, as they would
-without turns. Those jobs decide how many jobs each band supplies. If a band may have more jobs than were read, its keys are
-then read in turn. The oldest jobs remain candidates, so a job is found even if a remembered search position has passed it.
+A band is the waiting jobs of one queue and priority. To release a held job is to requeue it. "Key" means a fairness key, except
+for the key of a partition.
+
+A claim and a release both begin by reading the oldest jobs, as they would without turns. Those jobs decide how many jobs each
+band supplies. If a band may have more jobs than were read, its keys are then read in turn.
+
+To shorten that second read, the worker remembers the positions at which its searches resume. A job may arrive before such a
+position. The job is still found eventually, because the oldest jobs remain candidates.
 """
 
 from __future__ import annotations
@@ -85,17 +90,21 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
     A candidate's row has the fields of `Claimed`, and then the limit and the key of the partition that last held it.
     """
     request, rotation = context.request, context.request.rotation
-    lists = [claimed(row[:-2] for row in rows) for rows in results]
+    job_lists = [claimed(row[:-2] for row in rows) for rows in results]
     last_held_by = _last_held_by(row for rows in results for row in rows)
     # A list that reached the batch size or the byte limit was cut off, so more jobs may be queued behind it.
-    full = [jobs for jobs in lists if len(jobs) >= batch or request.may_be_cut(job.args for job in jobs)]
-    jobs = oldest = [job for jobs in lists for job in jobs]
+    cut_off_lists = [each for each in job_lists if len(each) >= batch or request.may_be_cut(job.args for job in each)]
+    oldest = [job for each in job_lists for job in each]
+    candidates = oldest
     if rotation is not None and rotation.weights:
-        jobs = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
+        candidates = list(islice(by_weight(oldest, rotation.weights, rotation.queue_turn), batch))
     if rotation is not None and rotation.by_key:
-        # In a list that was cut off, only the bands of the lowest priority can have further jobs.
-        cut_off_bands = {Band(job.queue, job.priority) for each in full for job in each if job.priority == each[-1].priority}
-        ids = _ids_in_turn(request, rotation, jobs, oldest, cut_off_bands, send)
+        # In a list that was cut off, only the bands of the lowest priority can have further jobs. The list's last job has that
+        # priority.
+        cut_off_bands = {
+            Band(job.queue, job.priority) for each in cut_off_lists for job in each if job.priority == each[-1].priority
+        }
+        ids = _ids_in_turn(request, rotation, candidates, oldest, cut_off_bands, send)
         by_id = {job.id: job for job in oldest}
         # The turns may have chosen jobs that are not among the oldest, whose rows have yet to be read.
         if others := [id for id in ids if id not in by_id]:
@@ -103,45 +112,47 @@ def choose_candidates(context: AdmissionContext, results: Sequence[Sequence[Row]
             [rows] = send([("candidates_chosen", params)])
             by_id |= {row[0]: Claimed(*row[:-2]) for row in rows}
             last_held_by |= _last_held_by(rows)
-        jobs = [by_id[id] for id in ids if id in by_id]
+        candidates = [by_id[id] for id in ids if id in by_id]
     if rotation is not None:
-        jobs = jobs[: request.count_fitting(job.args for job in jobs)]
-        last_held_by = {job.id: last_held_by[job.id] for job in jobs if job.id in last_held_by}
-    return Candidates(jobs, last_held_by, not full and len(jobs) == len(oldest))
+        candidates = candidates[: request.count_fitting(job.args for job in candidates)]
+        last_held_by = {job.id: last_held_by[job.id] for job in candidates if job.id in last_held_by}
+    return Candidates(candidates, last_held_by, all_seen=not cut_off_lists and len(candidates) == len(oldest))
 
 
 def held_in_turn(rotation: Rotation, by_count: Mapping[int, Sequence[Partition]], skip: Sequence[str], send: Send) -> list[str]:
     """Lock held jobs of these locked partitions, with keys taking turns, and return their ids.
 
-    `by_count` groups the partitions by the number of jobs to choose per queue. The tasks in `skip` are passed over.
+    `by_count` groups the partitions by `many`, the number of jobs to choose per queue. The tasks in `skip` are passed over.
+
+    On Postgres, `first_held_jobs` may return more than `many` jobs for a queue. It also returns the jobs that open transactions
+    have locked through their unique keys. Those jobs cannot start yet, so they do not count towards `many`.
     """
     calls = [
-        ("first_held_jobs", {"partitions": partitions_json(each), "many": n, "worker": None, "skip": as_json(skip)})
-        for n, each in by_count.items()
+        ("first_held_jobs", {"partitions": partitions_json(each), "many": many, "worker": None, "skip": as_json(skip)})
+        for many, each in by_count.items()
     ]
     ids: list[str] = []
     oldest: dict[Band, list[Entry]] = {}
     results = send(calls) if calls else []
     for many, rows in zip(by_count, results, strict=True):
         jobs = sorted(starmap(_HeldJob, rows), key=lambda job: (job.limit, job.key, job.queue, -job.priority, job.due, job.id))
-        for (name, key, queue), group in groupby(jobs, attrgetter("limit", "key", "queue")):
+        for (limit, partition_key, queue), group in groupby(jobs, attrgetter("limit", "key", "queue")):
             found = list(group)
             lowest_priority = found[-1].priority
             for job in found:
                 # Keys take turns only in the lowest priority, and only if exactly `many` jobs were found. With fewer jobs there
-                # is no choice. With more, open transactions have locked some of them through their unique keys, and those
-                # cannot start yet.
+                # is no choice. With more jobs, some cannot start yet. A job that takes no turn is simply chosen.
                 if len(found) == many and job.priority == lowest_priority:
-                    band = Band(queue, job.priority, Partition(name, key))
+                    band = Band(queue, job.priority, Partition(limit, partition_key))
                     oldest.setdefault(band, []).append(Entry(job.fairness_key, job.due, job.id))
                 else:
                     ids.append(job.id)
     turns = _partition_turns({band.partition for band in oldest if band.partition}, send)
-    last = {band: turns[band.partition].get(band.label) for band in oldest if band.partition}
+    last_keys = {band: turns[band.partition].get(band.label) for band in oldest if band.partition}
     wanted = {band: len(entries) for band, entries in oldest.items()}
     skip_tasks = {band.queue: skip for band in oldest}
-    for band, chosen in _read_in_turn(rotation, oldest, wanted, last, skip_tasks, send).items():
-        oldest_ids = [entry.id for entry in oldest[band]]  # these make up the number if too few jobs were chosen
+    for band, chosen in _read_in_turn(rotation, oldest, wanted, last_keys, skip_tasks, send).items():
+        oldest_ids = [entry.id for entry in oldest[band]]  # these fill up the band's share if the turns chose too few jobs
         ids += list(dict.fromkeys(chosen + oldest_ids))[: wanted[band]]
     return ids
 
@@ -156,9 +167,10 @@ def record_turn_calls(released: Sequence[tuple[Claimed, Partition]], send: Send)
         label = Band(job.queue, job.priority).label
         turns[partition].pop(label, None)  # moves the band to the end, where the latest are
         turns[partition][label] = job.fair or ""
-    latest = {partition: dict(list(keys.items())[-_MAX_PARTITION_TURNS:]) for partition, keys in turns.items()}
+    latest = {partition: dict(list(by_label.items())[-_MAX_PARTITION_TURNS:]) for partition, by_label in turns.items()}
     return [
-        ("set_partition_turns", {"name": each.limit, "key": each.key, "turns": as_json(keys)}) for each, keys in latest.items()
+        ("set_partition_turns", {"name": partition.limit, "key": partition.key, "turns": as_json(by_label)})
+        for partition, by_label in latest.items()
     ]
 
 
@@ -195,10 +207,10 @@ def _ids_in_turn(
         band = Band(job.queue, job.priority)
         if band in entries:
             entries[band].append(Entry(job.fair or "", job.due, job.id))
-    last = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
-    incomplete = {band: entries[band] for band in wanted if band in cut_off_bands}
-    chosen = _read_in_turn(rotation, incomplete, wanted, last, request.skip_tasks, send)
-    ordered = {band: iter(chosen.get(band) or by_key(entries[band], last[band])) for band in wanted}
+    last_keys = {band: rotation.last_keys.get((band.queue, band.priority)) for band in wanted}
+    cut_off_entries = {band: entries[band] for band in wanted if band in cut_off_bands}
+    chosen = _read_in_turn(rotation, cut_off_entries, wanted, last_keys, request.skip_tasks, send)
+    ordered = {band: iter(chosen.get(band) or by_key(entries[band], last_keys[band])) for band in wanted}
     ids = []
     for band in bands:
         if (id := next(ordered[band], None)) is None:
@@ -236,9 +248,9 @@ def _read_in_turn(
         if after is None:
             after = first.key
         band_start = (first.due, first.id)
-        due, id = max(positions.get((band, skips[band]), band_start), band_start)
+        keyless_due, keyless_id = max(positions.get((band, skips[band]), band_start), band_start)
         params = {"queue": band.queue, "priority": band.priority, "since": first.due, "since_id": first.id, "skip": skips[band]}
-        params |= {"after": after, "first_due": due, "job_id": id, "many": wanted[band]}
+        params |= {"after": after, "first_due": keyless_due, "job_id": keyless_id, "many": wanted[band]}
         if band.partition is not None:
             params |= {"name": band.partition.limit, "key": band.partition.key}
         if skip := tuple(skip_tasks.get(band.queue, ())):
@@ -255,7 +267,8 @@ def _read_in_turn(
         found = [Entry(key, due, id) for key, due, id, _ in rows if key is not None]
         # One row has a null key. It has the position of the band's last job and the number of rounds.
         band_end, rounds = next(((due, id), rounds) for key, due, id, rounds in rows if key is None)
-        # The jobs without a fairness key take turns under the empty key.
+        # The jobs without a fairness key take turns under the empty key. The next search for them resumes at the first such
+        # job, or at the end of the band if there is none.
         keyless = [(entry.due, entry.id) for entry in found if entry.key == ""]
         positions[band, skips[band]] = min(keyless, default=band_end)
         chosen[band] = by_key([*entries, *found], last[band], int(rounds))

@@ -1,7 +1,10 @@
 -- The queries for taking turns between fairness keys; see limits/turns.py.
 --
 -- The column `fair` is a job's fairness key. A job's position is its due time and its id. A band is the jobs of one queue and
--- priority that are queued, or that one partition holds. A key's span is the range of positions in which its jobs lie.
+-- priority that are queued, or that one partition holds. A key's span is the range of positions in which its jobs lie. The keys
+-- take turns in rounds. In one round, each key supplies one job. A job is skipped if its task is in `:skip`.
+--
+-- "Key" means a fairness key. But the parameters `:name` and `:key` identify a partition, as its limit's name and its own key.
 --
 -- Each query over a band has a twin whose name ends in `_among_held`. The twin has the same text, but uses the fragments with
 -- that ending. It therefore reads the jobs that one partition holds instead of the queued jobs.
@@ -40,8 +43,8 @@ state || '' = 'held' and held_limit = :name and held_key = :key
 {in_band_with_key} and fair = keys.name and (due, id) >= (keys.since, keys.since_id) and due <= keys.last_due and {is_not_skipped}
 
 -- fragment: next_keys
--- Defines two tables. `keys` has the first `:many` fairness keys after `:after`, wrapping around. `rounds` has the number of
--- rounds in which those keys could supply `:many` jobs.
+-- Defines two tables. `keys` has the first `:many` fairness keys after `:after`, wrapping around. Each row has the key as
+-- `name`, and then the key's span. `rounds` has the number of rounds in which those keys could supply `:many` jobs.
 --
 -- The keys are found with a skip scan of the index: each recursive step looks up the next key. `later` finds the keys after
 -- `:after`. If those are too few, `earlier` goes on from the first key.
@@ -72,7 +75,7 @@ with recursive later (name, number) as (
 with keys (name, since, since_id, last_due) as materialized ({span_entries}), rounds (number) as ({rounds})
 
 -- fragment: rounds
--- The number of rounds: `:many` divided by the number of keys, rounded up. In one round, each key supplies one job.
+-- The number of rounds: `:many` divided by the number of keys, rounded up.
 select case when count(*) = 0 then :many else (:many + count(*) - 1) / count(*) end from keys
 
 -- fragment: first_without_key
@@ -85,7 +88,7 @@ order by due, id
 limit (select number from rounds)
 
 -- fragment: band_end
--- The extra row in the result of `next_in_turn`, which has a null key.
+-- The extra row in the result of `next_in_turn`: a null key, the position of the band's last job, and the number of rounds.
 select cast(null as text), due, id, cast((select number from rounds) as text)
 from ({last_in_band}) as newest
 
@@ -93,6 +96,7 @@ from ({last_in_band}) as newest
 select due, id from rota_jobs where {in_band} order by due desc, id desc limit 1
 
 -- fragment: key_spans
+-- This fragment and the next are described below, at the queries of the same names.
 select case when {is_not_skipped} then fair end, count(*), min(due), max(due)
 from (select fair, task, due from rota_jobs where {in_band} and (due, id) > (:since, :since_id) order by due, id) as added
 where fair is not null

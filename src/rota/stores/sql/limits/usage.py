@@ -1,4 +1,10 @@
-"""Locks limit partitions for a claim and reads their usage."""
+"""Locks limit partitions for a claim and reads their usage.
+
+A stored permit may belong to a job that has ended, so the exact usage takes a count of the running jobs. A partition's jobs are
+counted only if its stored permits exceed a threshold, which the caller of the query chooses.
+
+An adopted job is a running job whose worker does not know one of its limits. Its permit was stored after it had started.
+"""
 
 from __future__ import annotations
 
@@ -88,7 +94,7 @@ class LockedPartitions(Struct, frozen=True):
 
     states: Mapping[Partition, PartitionState]
     stale_permits: Sequence[str]
-    """For each partition, a JSON array of the ids of permit rows whose jobs have all ended."""
+    """The ids of the permit rows whose jobs have all ended, as one JSON array for each partition in which some were found."""
     now: Micros
 
     @property
@@ -96,8 +102,8 @@ class LockedPartitions(Struct, frozen=True):
         return {partition: state.usage for partition, state in self.states.items()}
 
     def reserved(self, starts: Mapping[str, Micros], sizes: Mapping[str, Size]) -> Reserved:
-        own = {partition: state.usage.key_size for partition, state in self.states.items()}
-        return Reserved(starts, self.now, admission.intervals(sizes), admission.key_intervals(sizes, own))
+        key_sizes = {partition: state.usage.key_size for partition, state in self.states.items()}
+        return Reserved(starts, self.now, admission.intervals(sizes), admission.key_intervals(sizes, key_sizes))
 
 
 def lock_partitions(
@@ -105,26 +111,26 @@ def lock_partitions(
 ) -> tuple[Mapping[str, Size], LockedPartitions]:
     """Lock the partitions in sorted order, and only then read their sizes, their usage and the time.
 
-    A stored permit may belong to a job that has ended, so the exact usage takes a count of the running jobs. That count is
-    skipped in a partition that certainly has capacity for `job_count` more jobs. The first read of the usage assumes the
-    declared sizes. The usage is read again if an override or a key's own size turns out to be smaller.
+    The running jobs are not counted in a partition that certainly has capacity for `job_count` more jobs. The thresholds for
+    the first read of the usage assume the declared sizes. The usage is read again if an override or a key's own size turns out
+    to require a lower threshold.
     """
     if not (partitions := sorted(involved)):
         return {}, LockedPartitions({}, (), 0)
     declared = context.limits.sizes({})
-    thresholds = {partition: count_threshold(job_count, declared.get(partition.limit)) for partition in partitions}
+    assumed_thresholds = {partition: count_threshold(job_count, declared.get(partition.limit)) for partition in partitions}
     _, overrides, found = send(
         [
             ("lock_partitions", {"partitions": partitions_json(partitions)}),
             ("overrides", {}),
-            usage_call(thresholds, context.now),
+            usage_call(assumed_thresholds, context.now),
         ]
     )
     sizes = context.sizes(overrides)
     locked = parse_usage(found)
-    needed = {each: count_threshold(job_count, size_of(each, sizes, state.usage)) for each, state in locked.states.items()}
-    if any(threshold < thresholds[partition] for partition, threshold in needed.items()):
-        locked = parse_usage(*send([usage_call(needed, context.now)]))
+    thresholds = {each: count_threshold(job_count, size_of(each, sizes, state.usage)) for each, state in locked.states.items()}
+    if any(threshold < assumed_thresholds[partition] for partition, threshold in thresholds.items()):
+        locked = parse_usage(*send([usage_call(thresholds, context.now)]))
     return sizes, locked
 
 
@@ -149,7 +155,7 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     times = []
     for row in rows:
         name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, used, wanted, size = row
-        if running is None:  # the running jobs were not counted, so assume one running job for each permit
+        if running is None:  # the running jobs were not counted, so assume that all `taken` permits belong to running jobs
             running = taken
         usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size))
         states[Partition(name, key)] = PartitionState(usage, opens_at, recheck_at, bool(adopted))

@@ -1,11 +1,17 @@
 """Posts messages to a key in a SQL database, and hands the messages that a job has left unread to the key's next job.
 
-Each such message has an envelope, which stores everything needed to deliver the message to another job. A key's holder is the
-unfinished job that has the key.
+A key's holder is the unfinished job that has the key. A message to a key has an envelope, which stores everything needed to
+deliver the message to another job. That includes `Envelope.job`, the job to insert if the key has no holder.
 
 The write that ends a job marks the job's envelopes as abandoned. The next `promote`, or the next post to that key, delivers
 them. So neither a sender nor a worker waits for the other's transaction, and an envelope may be committed after its job has
 ended.
+
+An inbox is a job's unread messages of one name. The query `abandoned_envelopes` returns only the first abandoned envelope of
+each inbox. These envelopes are called heads. `_all_of` reads all the envelopes that belong to them.
+
+A message may have an id. A job records the id of each message that it receives, and refuses a later message with a recorded id
+as a duplicate.
 """
 
 from __future__ import annotations
@@ -43,9 +49,10 @@ _decode = msgspec.json.Decoder(Envelope).decode
 
 
 class _Abandoned(NamedTuple):
-    """A row of `abandoned_envelopes`."""
+    """A row of `abandoned_envelopes` or `abandoned_envelopes_of`."""
 
     job: str
+    """The id of the job that left the message unread."""
     name: str
     n: int
     envelope: Envelope
@@ -63,7 +70,8 @@ class _Abandoned(NamedTuple):
     def moves(self) -> bool:
         """Whether the message goes to the key's next job, which requires that its own job succeeded.
 
-        The message that started a job never moves. Otherwise a task that never reads that message would run forever.
+        The message that started a job never moves. Otherwise a task that never reads that message would run forever. A message
+        started its job if `envelope.job` has that job's id.
         """
         return self.outcome == State.SUCCEEDED and self.envelope.job.id != self.job
 
@@ -87,12 +95,13 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     # the holder's other messages, and so overtakes none of them.
     holder = yield from _holder(envelope)
     rows = yield "abandoned_envelopes", _ALL
-    earlier = [each for each in _abandoned(rows) if each.key == (new.task, new.key)]
-    if any(each.outcome == State.SUCCEEDED for each in earlier):
-        # The job that was read as the holder may be the one that has just ended and abandoned these messages. It would refuse
-        # them as duplicates.
+    heads = [each for each in _abandoned(rows) if each.key == (new.task, new.key)]
+    if any(each.outcome == State.SUCCEEDED for each in heads):
+        # The job that was read as the holder may have ended since, and may be the job that abandoned these messages. That job
+        # has recorded their ids, so it would refuse them as duplicates. Without a holder, the delivery inserts a job, or finds
+        # the job that has the key now.
         holder = None
-    holder = yield from _move_steps(earlier, holder, now, may_lock)
+    holder = yield from _move_steps(heads, holder, now, may_lock)
     delivery = yield from _deliver(envelope, holder, max_size, now, may_lock)
     if id_key is not None and delivery.posted is Posted.ADDED:
         entry = lasting.KeyEntry(NO_TASK, id_key, new.id, span=None if id_for == NEVER else id_for)
@@ -101,27 +110,27 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
 
 
 def hand_over(database: Database, now: Micros | None) -> int:
-    """Settle the abandoned envelopes, and return how many inboxes had some.
+    """Settle the abandoned envelopes of each key with `_settle`, and return the number of inboxes that were settled.
 
     A key that another transaction has locked is left for a later call.
     """
-    by_key: dict[KeyName, list[_Abandoned]] = {}
-    for each in _abandoned(database.read("abandoned_envelopes", _ALL)):
-        by_key.setdefault(each.key, []).append(each)
-    settled = 0
-    for group in by_key.values():
+    heads_by_key: dict[KeyName, list[_Abandoned]] = {}
+    for head in _abandoned(database.read("abandoned_envelopes", _ALL)):
+        heads_by_key.setdefault(head.key, []).append(head)
+    settled_inboxes = 0
+    for heads in heads_by_key.values():
         with suppress(StoreUnavailable):
-            log_undelivered(database.transaction(partial(_settle, group=group, now=now), index_scans=True))
-            settled += len(group)
-    return settled
+            log_undelivered(database.transaction(partial(_settle, group=heads, now=now), index_scans=True))
+            settled_inboxes += len(heads)  # each inbox has one head
+    return settled_inboxes
 
 
 def hand_over_for_transfer(database: Database, lock_id: str) -> None:
     """Settle the abandoned envelopes, which an export would not show."""
-    if group := _abandoned(database.read("abandoned_envelopes", _ALL)):
-        for key in dict.fromkeys(each.key for each in group):
-            own = [each for each in group if each.key == key]
-            log_undelivered(database.under_transfer_lock(lock_id, partial(_settle, group=own, now=None)))
+    if all_heads := _abandoned(database.read("abandoned_envelopes", _ALL)):
+        for key in dict.fromkeys(head.key for head in all_heads):
+            heads = [head for head in all_heads if head.key == key]
+            log_undelivered(database.under_transfer_lock(lock_id, partial(_settle, group=heads, now=None)))
 
 
 def _abandoned(rows: Sequence[Row]) -> list[_Abandoned]:
@@ -133,14 +142,17 @@ def _abandoned(rows: Sequence[Row]) -> list[_Abandoned]:
 def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[Undelivered]:
     """Settle the abandoned envelopes of one key, and return the messages that go to no other job.
 
-    An envelope that does not move stays with its job, or is deleted if that job is no longer stored.
+    An envelope for which `moves` is true goes to the key's next job. Any other envelope stays with its job, or is deleted if
+    that job is no longer stored.
+
+    `group` has the key's heads, as they were read before this transaction. Only their key is used.
     """
     run("brief_locks", {})
     run_steps(run, _lock_steps(group[0].key))
-    # Read the envelopes again, because a sender that had the lock may have added one. If that envelope were left behind, it
-    # could overtake the others when they move again.
+    # Read the heads again, because a sender that had the lock may have added an envelope. If that envelope stayed behind while
+    # the earlier envelopes moved, it could overtake them the next time that they are abandoned.
     heads = [each for each in _abandoned(run("abandoned_envelopes", _ALL)) if each.key == group[0].key]
-    run_steps(run, _move_steps(heads, None, now, may_lock=True))
+    run_steps(run, _move_steps(heads, holder=None, now=now, may_lock=True))
     undelivered = []
     for each in run_steps(run, _all_of(heads)):
         envelope = each.envelope
@@ -149,7 +161,7 @@ def _settle(run: Run, group: Sequence[_Abandoned], now: Micros | None) -> list[U
         was_pending = run("keep_envelope" if each.is_stored else "delete_message", each.address)
         if not was_pending:
             continue
-        undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, not each.is_stored))
+        undelivered.append(Undelivered(each.job, envelope.job.task, envelope.inbox, is_dropped=not each.is_stored))
         if envelope.id_key is not None and not each.is_stored:
             run("delete_key", {"task": NO_TASK, "key": envelope.id_key, "job_id": envelope.job.id})
     return undelivered
@@ -178,9 +190,10 @@ def _all_of(heads: Sequence[_Abandoned]) -> Steps[list[_Abandoned]]:
 def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | None, may_lock: bool) -> Steps[str | None]:
     """Deliver each abandoned envelope of a key for which `moves` is true. Return the key's holder after the deliveries.
 
-    `heads` has the first envelope of each inbox. Usually all envelopes come from one job and go to a new job, which takes only
-    a few statements. Otherwise the envelopes are delivered one by one. Only the transaction that deletes an envelope delivers
-    it.
+    `heads` are the key's heads. `holder` is `None` if the key has no holder, or if the holder is not known.
+
+    Usually all envelopes come from one job and go to a new job, which takes only a few statements. Otherwise the envelopes are
+    delivered one by one. Only the transaction that deletes an envelope delivers it.
     """
     if holder is None and heads and all(each.moves and each.job == heads[0].job for each in heads):
         [inserted] = yield from insert_steps([heads[0].envelope.job], now)
@@ -195,7 +208,7 @@ def _move_steps(heads: Sequence[_Abandoned], holder: str | None, now: Micros | N
         was_deleted = yield "delete_message", each.address
         if was_deleted:
             yield "delete_message", each.address | {"name": each.envelope.inbox}  # the message in the envelope
-            delivery = yield from _deliver(each.envelope, holder, sys.maxsize, now, may_lock)
+            delivery = yield from _deliver(each.envelope, holder, max_size=sys.maxsize, now=now, may_lock=may_lock)
             holder = delivery.job or holder
     return holder
 
@@ -220,7 +233,10 @@ def _holder(envelope: Envelope) -> Steps[str | None]:
 
 
 def _deliver(envelope: Envelope, holder: str | None, max_size: int, now: Micros | None, may_lock: bool) -> Steps[Delivery]:
-    """Append the envelope's message to the holder's inbox. Without a holder, insert the envelope's job first."""
+    """Append the envelope's message to the holder's inbox.
+
+    If `holder` is `None`, the envelope's job is inserted first. If a job has the key already, the insert returns that job.
+    """
     if holder is None:
         [inserted] = yield from insert_steps([envelope.job], now)
         holder = inserted.id

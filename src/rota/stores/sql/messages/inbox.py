@@ -1,4 +1,8 @@
-"""Stores messages in the inboxes of jobs, and hands a message to the job's wait for it."""
+"""Stores messages in the inboxes of jobs, and hands a message to the job's wait for it.
+
+If a message has an id, its job stores a record of that id, in order to refuse duplicates. `Message.posted` is the name of that
+record. The record is a link of the same form as a signal, so the queries `has_signal` and `keep_signal` read and write it.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,6 @@ def post_steps(message: Message, now: Micros | None, *, may_lock: bool) -> Steps
     afterwards.
     """
     job = message.job
-    # `message.posted` names the link that records the message's id. That link is stored and read like a signal.
     if message.posted is not None and (yield "has_signal", {"job_id": job, "name": message.posted}):
         return Posted.DUPLICATE
     found = yield "job_state", {"ids": [job]}
@@ -42,30 +45,36 @@ def append_steps(message: Message, envelope: Envelope | None, now: Micros | None
     """
     job = message.job
     inbox = {"job_id": job, "name": message.inbox}
-    envelopes = envelope_name(message.inbox)
+    envelopes_name = envelope_name(message.inbox)
+    # The row that serves as the inbox's lock is named like the record of an empty id.
     yield "lock_inbox", {"job_id": job, "name": posted_name(split_name(message.inbox)[0], "")}
-    posted = {"job_id": job, "name": message.posted}
-    if message.posted is not None and (yield "has_signal", posted):
+    id_record = {"job_id": job, "name": message.posted}
+    if message.posted is not None and (yield "has_signal", id_record):
         return Posted.DUPLICATE
+    # Each message counts as the length of its value plus `MESSAGE_SIZE`.
     [(size,)] = yield "inbox_size", inbox | {"number": MESSAGE_SIZE}
     if size + len(message.value) + MESSAGE_SIZE > message.max_size:
         return Posted.FULL
-    [(number, arrival)] = yield "insert_message", inbox | {"mark": envelopes, "result": message.value, "now": now}
+    [(number, arrival)] = yield "insert_message", inbox | {"mark": envelopes_name, "result": message.value, "now": now}
     if message.posted is not None:
         lasting_key = None if envelope is None else as_json((envelope.id_key, envelope.job.id))
-        yield "keep_signal", posted | {"result": lasting_key}
-        yield "set_arrival", posted | {"until": arrival}
+        yield "keep_signal", id_record | {"result": lasting_key}
+        yield "set_arrival", id_record | {"until": arrival}
     if envelope is not None:
-        yield "insert_envelope", inbox | {"name": envelopes, "number": number, "result": as_json(envelope), "until": arrival}
+        params = inbox | {"name": envelopes_name, "number": number, "result": as_json(envelope), "until": arrival}
+        yield "insert_envelope", params
     if may_lock and (yield from try_lock_steps(job)):
         yield "wake", {"ids": [job], "name": None, "now": now}
-        yield "count_message", inbox | {"number": number, "mark": envelopes}
+        yield "count_message", inbox | {"number": number, "mark": envelopes_name}
     yield "notify_enqueued", {}
     return Posted.ADDED
 
 
 def take_message(run: Run, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
-    """Make the oldest message of an inbox the signal of the wait `wait`, and delete the message's envelope."""
+    """Hand the oldest message of an inbox to the wait named `wait`, and delete the message's envelope.
+
+    The message becomes that wait's signal.
+    """
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     for (arrival,) in run("take_message", {"job_id": job, "name": inbox, "wait_name": wait}):

@@ -7,6 +7,9 @@
 -- A name ends in a tag that shows its kind, so `name like '%' || :name` selects all links of one kind. A link is pending in the
 -- stages 'new', 'ended' and 'abandoned', and settled in the stage 'counted'.
 --
+-- When a job ends, its envelopes are marked as abandoned, and wait to be delivered to the key's next job. A job that is not
+-- kept is deleted as soon as it ends. Its messages are deleted with it, but its abandoned envelopes stay.
+--
 -- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column. In
 -- a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into text.
 --
@@ -19,7 +22,8 @@ select coalesce(sum(length(result) + :number), 0) from rota_links where job = :j
 
 -- name: lock_inbox
 -- Serialize the senders to one inbox, without a lock on the job. Every sender writes this row. The update changes nothing, but
--- takes the row's lock. A transaction whose snapshot lacks a message fails here.
+-- takes the row's lock. If a transaction reads from one snapshot, and another sender has committed since that snapshot, the
+-- write fails. So no sender goes on without seeing the earlier messages.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded')
 on conflict (job, name, n) do update set stage = excluded.stage
@@ -33,9 +37,10 @@ values ({no_job}, :name, 1, false, false, 'counted', 'succeeded')
 on conflict do nothing
 
 -- name: insert_message
--- Append a message to a locked inbox. The link is pending until the job has been woken. The new number is also above the
--- numbers of the inbox's envelopes, whose name is `:mark`, because envelopes outlast their messages if the job has just been
--- deleted.
+-- Append a message to a locked inbox. The link is pending until the job has been woken.
+--
+-- `:mark` is the name of the inbox's envelopes. The new number is above the numbers of both the messages and the envelopes,
+-- because only the envelopes are left if the job has just been deleted.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
     :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name in (:name, :mark)), 0), false,
@@ -156,12 +161,13 @@ select {link_columns} from rota_links where job = :job_id and name like '%' || :
 limit :limit
 
 -- fragment: continues
--- Whether the job may continue as new: this claim is current, and it is not being cancelled.
+-- Whether the job may continue as new: this claim is current, and the job is not being cancelled. All the queries below run
+-- when a job continues as new.
 (select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
 
 -- name: continue_job
 -- Give a running job new arguments and a version, and reset its attempts, if this claim is current and the job is not being
--- cancelled. This query and those below run when a job continues as new.
+-- cancelled.
 update rota_jobs
 set args = :args, excused = claim - 1, losses = 0, spared = null, version = :job_version, progress = null,
     waits = case when waits is not null then 0 end
@@ -173,7 +179,7 @@ delete from rota_attempts where job = :job_id and {continues}
 
 -- name: continue_steps
 -- Delete the continuing job's steps, with their signals and the links to their children. Also delete the links with the names
--- `:names`. The signals of the waits `:kept_names` stay.
+-- `:names`. If a wait is named in `:kept_names`, its signal stays.
 delete from rota_links
 where job = :job_id and {continues}
   and name in (select name from rota_links where job = :job_id and position is not null union all {listed_names})
@@ -195,7 +201,8 @@ where job = :job_id and name like :name || '%' and arrival is not null and {cont
 delete from rota_links where job = :job_id and name = :name and n < :until and {continues}
 
 -- name: continue_last_item
--- Delete the value of the item with the number `:until`. Its link stays, to show readers that nothing before it was lost.
+-- Delete the value of the item with the number `:until`. Its link stays, to show readers that the items before it were deleted
+-- on purpose, and were not lost.
 update rota_links set result = null where job = :job_id and name = :name and n = :until and {continues}
 
 -- name: continue_mark

@@ -74,11 +74,12 @@ def _keep_steps(job: str, name: str, value: str, now: Micros | None) -> Steps[bo
 
     This transaction must have locked the job, so that a retry of the job waits for the commit.
 
-    The new signal replaces a signal that the job rejected, or a timeout that the job did not catch.
+    The new signal replaces a signal that the job rejected, or a timeout whose error the job did not catch. A mark, which is a
+    further link of the job, records a rejection or a caught error. The mark of a rejection is deleted with the old signal.
     """
-    rejected, caught = wait_mark(name, REJECTED), wait_mark(name, ERROR)
-    yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected, "caught": caught}
-    yield "delete_named", {"job_id": job, "names": [rejected]}
+    rejected_mark, caught_mark = wait_mark(name, REJECTED), wait_mark(name, ERROR)
+    yield "delete_unusable_signal", {"job_id": job, "name": name, "rejected": rejected_mark, "caught": caught_mark}
+    yield "delete_named", {"job_id": job, "names": [rejected_mark]}
     return bool((yield "late_signal", {"job_id": job, "name": name, "result": value, "now": now}))
 
 
@@ -99,9 +100,9 @@ def add_links_call(job: str, links: Sequence[Link]) -> Call:
 
 def waits_steps(limit: int) -> Steps[list[SignalWait]]:
     """The steps of `ExtendedStore.signal_waits`."""
-    # The query builds the names of cancel marks itself. It needs the texts before and after the name of the wait, which are cut
-    # out of a sample mark whose wait is named "*".
-    seen, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
-    params = {"signal": stored_name("", SIGNAL), "seen": seen, "separator": separator, "limit": limit}
+    # A cancel mark is a link that records that a wait was cancelled or called again. Its name has a prefix, the wait's name,
+    # a separator and a number. The query builds such names itself, so the prefix and the separator are cut out of a sample.
+    prefix, _, separator = cancel_mark("*", 0).removesuffix("0").partition("*")
+    params = {"signal": stored_name("", SIGNAL), "seen": prefix, "separator": separator, "limit": limit}
     rows = yield "signal_waits", params
     return [wait for row in rows for wait in explained_waits.signal_waits_of(*row)][:limit]

@@ -1,8 +1,9 @@
--- The named queries for signals and streams, whose links have numbers from 1 up and no parent.
+-- The named queries for signals and streams. A signal, or an item of a stream, is a link with a number from 1 up and no parent.
 --
 -- A name ends in a tag that shows its kind. `:signal`, `:gather` and `:stream` are such endings, so `name like '%' || :signal`
 -- selects the links of signals. Link 0 of a signal's name is the job's wait for it. Link 1 is the signal if its outcome is
--- 'succeeded', and otherwise the wait's timeout. A mark is a link that records a fact about a wait.
+-- 'succeeded', and otherwise the wait's timeout. A mark is a link that records a fact about a wait. A gather is a step that
+-- enqueues child jobs and waits for them.
 --
 -- In a condition, `|| ''` or `+ 0` after a column changes no value. It keeps the planner from using an index on that column.
 --
@@ -39,7 +40,7 @@ where job = :job_id and name = :name and n = 1 and (
 
 -- name: keep_signal
 -- Store a signal to a locked job that has finished or is being retried, unless the job has that signal or its timeout. The link
--- gets no arrival.
+-- gets no arrival. inbox.py also uses this query to store the record of a message's id, without a lock on the job.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result)
 values (:job_id, :name, 1, false, false, 'counted', 'succeeded', :result)
 on conflict do nothing
@@ -75,9 +76,10 @@ union all
 select state from rota_history where id in :ids
 
 -- name: wake
--- Wake these locked jobs, and return for each whether it is queued. A job that is listening for a signal or a child is queued.
--- A running job is marked as `woken`, so that it does not begin such a wait. If `:name` names a gather, a job is woken only if
--- all children of that gather have finished.
+-- Wake these locked jobs, and return for each whether it is now queued. Waking queues a job that is listening for a signal or a
+-- child. It marks a running job as `woken`, so that the job does not begin such a wait.
+--
+-- `:name` is null, or names a gather. With a gather, a job is woken only if all children of that gather have finished.
 --
 -- Setting `waits` marks a job as having links, so that the trigger deals with them when the job ends.
 update rota_jobs
@@ -112,7 +114,8 @@ name like '%' || :stream
 
 -- name: delete_waits
 -- Delete the waits of these jobs that got no signal, together with their timeouts, and return their names. A wait stays if the
--- task caught its error. The name of the saved error is the wait's name with `:name` in place of the tag.
+-- task caught its error. `:name` is the tag of a caught error. The error is saved under the wait's name, with that tag in place
+-- of the wait's own tag.
 delete from rota_links as l
 where job in :ids and (name like '%' || :signal or name like '%' || :gather)
   and (select true from rota_links where job = l.job and name = l.name and n = 1 and outcome = 'succeeded') is null
@@ -124,7 +127,7 @@ returning job, name
 substr(l.name, 1, length(l.name) - length(case when l.name like '%' || :signal then :signal else :gather end))
 
 -- name: delete_rejections
--- Delete the marks on the signals that these jobs rejected, and return each mark's job and name.
+-- Delete the marks on the signals that these jobs rejected, and return each mark's job and name. `:name` is the marks' tag.
 delete from rota_links where job in :ids and name like '%' || :name
 returning job, name
 
@@ -134,8 +137,8 @@ returning job, name
 update rota_links set result = null where job = :job_id and name = :name and n between :number and :until
 
 -- name: clear_streams
--- Delete the values of these jobs' stream items. `delete_steps` leaves the last item of each stream, so that no number is used
--- twice.
+-- Delete the values of these jobs' stream items. This runs after `delete_steps`, which has deleted all items except the last of
+-- each stream. The last item's link stays, so that no number is used twice.
 update rota_links set result = null where job in :ids and {is_item}
 
 -- name: signal_waits
@@ -151,9 +154,11 @@ name like '%' || :signal and n = 0
 (:seen || l.name || :separator)
 
 -- fragment: longest_waits
--- The waits of the jobs `j` that have no signal and are not cancelled, longest first. A task adds a cancel mark, numbered from
--- 0, each time that it cancels a wait or calls the wait again. So a wait with an odd number of marks is cancelled. The `case`
--- looks up marks 0 and 1 directly, and counts the marks only if both exist.
+-- The waits of the jobs `j` that have no signal and are not cancelled, longest first.
+--
+-- A task adds a cancel mark when it cancels a wait, and another when it calls the cancelled wait again. So a wait with an odd
+-- number of marks is cancelled. The marks are numbered from 0. The `case` looks up marks 0 and 1 directly, and counts the marks
+-- only if both exist.
 select j.id, j.task, j.queue, l.name, l.result,
        coalesce((select ended_at from rota_attempts where job = j.id order by claim desc limit 1), j.created_at) as since,
        case when j.due < :never then j.due end

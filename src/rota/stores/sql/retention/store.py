@@ -18,7 +18,10 @@ _WINDOW = 10_000
 """About the most jobs that one query examines."""
 
 _PARTITIONS_PER_JOB = 20
-"""A batch deletes up to this many idle partitions times `limit`. Partitions are small, and every new key creates one."""
+"""How many idle partitions a batch may delete for each job that `prune` may delete.
+
+Partitions are small, and every new partition key creates one.
+"""
 _MAX_PRUNE_BATCHES = 50
 """The most batches of idle partitions that one prune deletes, each in its own transaction.
 
@@ -42,7 +45,7 @@ class SqlRetention(SqlFeature):
             if left > 0:
                 deleted[state] = self._prune_state(state, age, left, now)
                 left -= deleted[state]
-        # Settling frees the ids of the messages that the deleted jobs left unread.
+        # `_after_change` settles the pending links. That frees the ids of the messages that the deleted jobs left unread.
         if any(deleted.values()):
             self._after_change(now)
         self._prune_kept_outcomes()
@@ -58,7 +61,8 @@ class SqlRetention(SqlFeature):
 
     def _run_due_maintenance(self, now: Micros | None) -> None:
         [due] = self._database.read("maintenance_due", {"now": now})
-        recheck_too_late, schedules_expired, keys_expired, index_unneeded, held_index_unneeded = due
+        # A partition's recheck is too far ahead if the clock was set back.
+        recheck_too_far_ahead, schedules_expired, keys_expired, index_unneeded, held_index_unneeded = due
         if index_unneeded:
             self._database.send([("drop_task_index", {})], durable=False)
         if held_index_unneeded:
@@ -67,7 +71,7 @@ class SqlRetention(SqlFeature):
             lasting.prune(self._database, now)
         if schedules_expired:
             self._database.send([("prune_schedules", {"now": now})], durable=False)
-        if recheck_too_late:
+        if recheck_too_far_ahead:
             self._database.send([("recheck_all_partitions", {"now": now})], durable=False)
 
     def _prune_state(self, state: State, age: Micros, limit: int, now: Micros | None) -> int:
@@ -87,10 +91,10 @@ class SqlRetention(SqlFeature):
                 continue
             # Force index scans: the planner's statistics of a fast-growing table lag behind, and would make each batch read all
             # finished jobs.
-            times = database.transaction(partial(transitions.prune, params=params), index_scans=True)
-            deleted += len(times)
+            finish_times = database.transaction(partial(transitions.prune, params=params), index_scans=True)
+            deleted += len(finish_times)
             if deleted == limit:
-                self._pruned_until[state] = max(times)
+                self._pruned_until[state] = max(finish_times)
                 break
         return deleted
 
@@ -107,7 +111,7 @@ class SqlRetention(SqlFeature):
         dry_run: bool = False,
         out_of_time: Callable[[], bool] | None = None,
     ) -> tuple[int, Micros]:
-        """Implement `ExtendedStore.prune_tasks`.
+        """Implement `ExtendedStore.prune_tasks`. Return the number of pruned jobs, and the finish time at which to resume.
 
         The finished jobs are examined in windows of about `_WINDOW` jobs, oldest first, so that no query passes over too many
         jobs of other tasks.
@@ -123,10 +127,10 @@ class SqlRetention(SqlFeature):
             [[found]] = database.read("count_in_window", params)
             if found and not dry_run:
                 prune = partial(transitions.prune, params=params, query="prunable_in_window")
-                times = database.transaction(prune, index_scans=True)
-                if len(times) < found:  # the limit is reached, or another process is deleting the rest
-                    total += len(times)
-                    resume_at = max(times) if total == limit else since
+                finish_times = database.transaction(prune, index_scans=True)
+                if len(finish_times) < found:  # the limit is reached, or another process is deleting the rest
+                    total += len(finish_times)
+                    resume_at = max(finish_times) if total == limit else since
                     return total, resume_at
             total += found
             since = until + 1
@@ -152,13 +156,16 @@ class SqlRetention(SqlFeature):
     def _prune_kept_outcomes(self) -> None:
         """Delete the kept outcomes whose last follower is gone.
 
-        A call stops after a page that has no such outcome, and the next call goes on from there. An outcome cannot be deleted
-        together with its last follower, because a trigger deletes the links of a job that is not kept.
+        These outcomes have to be searched for, because they cannot be deleted together with their last follower. If that
+        follower is deleted as soon as it ends, a trigger deletes its links, which are what refers to the outcome.
+
+        A call stops after a page that has no unused outcome, and the next call goes on from there. A call also stops after the
+        last page, and the next call begins at the first page.
         """
         for _ in range(_MAX_KEPT_PAGES):
             page = self._database.read("kept_page", {"name": self._last_kept, "limit": _KEPT_PAGE})
             self._last_kept = page[-1][0] if len(page) == _KEPT_PAGE else ""
             if unused := [name for name, followed in page if not followed]:
                 self._database.send([("delete_kept", {"names": unused})], durable=False)
-            if not (unused and self._last_kept):
+            if not (unused and self._last_kept):  # `_last_kept` is empty after the last page
                 return

@@ -1,14 +1,16 @@
--- The queries for stored schedules.
+-- The queries for schedules.
 --
--- rota_schedules has the state of the schedules that are declared in code. rota_stored_schedules has the schedules that are
--- stored at run time. A left join from `(select 1) as once` returns one row with the current time even if no schedule matches.
+-- A declared schedule is defined in code, and rota_schedules has only its state. A stored schedule is created at run time, and
+-- is a row of rota_stored_schedules.
+--
+-- A left join from `(select 1) as once` returns one row with the current time even if no schedule matches.
 --
 -- In a result, `|| ''` or `+ 0` keeps the column converters of the caller's connection from applying, and turns a UUID into
 -- text.
 
 -- fragment: next_stored_run
--- The earliest run of a stored schedule. The search begins one minute ago, so that it passes only a few of the dead index
--- entries that earlier runs have left behind.
+-- The time of the next run of any stored schedule. Runs that are over a minute late are ignored, so that the search passes only
+-- a few of the dead index entries that earlier runs have left behind.
 select min(next_at) from rota_stored_schedules where next_at > :now - 60000000 and next_at < :never
 
 -- name: declared_schedule
@@ -49,20 +51,20 @@ from (select 1) as once
 left join (select data from rota_stored_schedules where next_at <= :now order by next_at limit :limit offset :many) as due on true
 
 -- name: schedules
--- Every schedule with the current time, or one row with the time and nulls if there is none.
+-- Every declared schedule with the current time, or one row with the time and nulls if there is none.
 select :now, {schedule_columns}
 from (select 1) as once
 left join rota_schedules on true
 
 -- name: add_schedule
--- Add a schedule, unless it exists.
+-- Add a declared schedule, unless it exists.
 insert into rota_schedules ({schedule_columns})
 values (:task, :name, :cron, :zone, :worker, :settled_at, :next_at, :keep_until, :last_at, :missed, :runs)
 on conflict do nothing
 returning 1
 
 -- name: swap_schedule
--- Update a schedule if it is unchanged since it was read.
+-- Update a declared schedule if it is unchanged since it was read.
 update rota_schedules
 set cron = :cron, zone = :zone, worker = :worker, settled_at = :settled_at, next_at = :next_at, keep_until = :keep_until,
     last_at = :last_at, missed = :missed, runs = :runs
@@ -70,9 +72,9 @@ where task = :task and name = :name and cron = :read_cron and zone = :read_zone 
 returning 1
 
 -- name: delete_schedule
--- Delete a schedule.
+-- Delete a declared schedule.
 delete from rota_schedules where task = :task and name = :name
 
 -- name: prune_schedules
--- Delete the schedules that no worker has advanced in time.
+-- Delete the declared schedules that no worker has advanced in time.
 delete from rota_schedules where keep_until < :now

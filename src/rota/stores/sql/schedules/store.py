@@ -1,4 +1,8 @@
-"""Stores schedules in SQL. Each update is a compare-and-swap, and a scheduled run's job is inserted atomically with it."""
+"""Stores schedules in SQL. Each update is a compare-and-swap, and a scheduled run's job is inserted atomically with it.
+
+A declared schedule is defined in code, and the store has only its state, a `ScheduleRow`. A `StoredSchedule` is created at run
+time. Both kinds may exist under the same task and name.
+"""
 
 from __future__ import annotations
 
@@ -69,17 +73,18 @@ class SqlSchedules(SqlFeature):
         return DueSchedules(current_time, sorted(schedules, key=lambda each: each.state.next_at), next_run)
 
     def enqueue_runs(self, runs: Sequence[ScheduledRun], now: Micros | None = None) -> dict[ScheduleKey, Inserted | None]:
-        advanced = [(run, revised(replace(run.before, state=run.after))) for run in runs]
-        entries = [(*new.key, run.before.revision, new.state.next_at, new.revision, encode(new)) for run, new in advanced]
+        # Each scheduled run is paired with its schedule as it will be after that run.
+        advanced = [(each, revised(replace(each.before, state=each.after))) for each in runs]
+        entries = [(*new.key, each.before.revision, new.state.next_at, new.revision, encode(new)) for each, new in advanced]
 
         def write(query: Run) -> dict[ScheduleKey, Inserted | None]:
             # A schedule is advanced only if it still has the revision that was read. The query returns the new revisions.
             swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
-            done = [run for run, new in advanced if new.revision in swapped]
-            jobs = sorted((run.job for run in done if run.job is not None), key=key_order)
+            done = [each for each, new in advanced if new.revision in swapped]
+            jobs = sorted((each.job for each in done if each.job is not None), key=key_order)
             results = add(query, jobs, now) if jobs else []
             inserted = dict(zip((job.id for job in jobs), results, strict=True))
-            return {run.before.key: None if run.job is None else inserted[run.job.id] for run in done}
+            return {each.before.key: None if each.job is None else inserted[each.job.id] for each in done}
 
         return self._database.transaction(write, index_scans=True)
 
@@ -110,11 +115,12 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
     named = {"task": task, "name": name}
     while True:
         texts = [text for (text,) in (yield "lock_stored_schedule", named)]
-        [[at, *fields]] = yield "declared_schedule", named | {"now": now}
+        [[current_time, *fields]] = yield "declared_schedule", named | {"now": now}
         declared = None if fields[0] is None else ScheduleRow(*fields)  # null fields mean no declared schedule
+        # `stored` is also `None` if the row is corrupt. So below, `texts` shows whether the row exists.
         stored = next(iter(decode_all(texts)), None)
         before = ScheduleRecords(declared, stored)
-        after = change(before, at)
+        after = change(before, current_time)
         if after.declared != before.declared:
             if after.declared is None:
                 yield "delete_schedule", named
@@ -128,7 +134,7 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
         elif after.stored is not None and after.stored != before.stored:
             yield "update_stored_schedule", _columns(revised(after.stored))
         elif after.declared == before.declared:
-            return False
+            return False  # neither the stored nor the declared schedule has changed
         yield "notify_enqueued", {}
         return True
 

@@ -1,8 +1,11 @@
 -- The queries for finding and counting jobs.
 --
--- `:among_live` and `:among_finished` are true if rota_jobs and rota_history, respectively, have to be read. In the scans,
--- `:among_finished` is true only if succeeded jobs are wanted. `:before` is the id at which the previous page ended, even in a
--- scan in ascending order.
+-- `:among_live` is true if unfinished jobs are wanted. In `find` and `scan_owned`, `:among_finished` is true if any finished
+-- jobs are wanted. In the other scans it is true only if succeeded jobs are wanted, because those scans can read failed and
+-- cancelled jobs from indexes of their own.
+--
+-- `:before` is the id at which the previous page ended, even in a scan in ascending order.
+--
 -- `{final_state}` is a finished job's state, in the form that the database's index has.
 --
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
@@ -119,6 +122,7 @@ case when reason is not null then (select error_type from rota_attempts where jo
 -- fragment: may_match
 -- Whether the job `j` matches `:queue` and `:task`, and passes a `TextFilter` if there is one. `:first`, `:second` and `:third`
 -- are the filter's patterns. `like` is the quickest test, so `:loose`, a loose form of the first pattern, is tried first.
+-- With `:keeps_escaped`, a job also passes if its JSON has a Unicode escape, which may hide a letter from the patterns.
 --
 -- The `case` makes the expression a condition. Outside a condition, SQLite would evaluate every operand of `and` and `or`.
 case when (:queue is null or queue = :queue) and (:task is null or task = :task) and (
@@ -187,7 +191,8 @@ from rota_history as j
 where not :among_finished and 'cancelled' in :states and state = 'cancelled' and id > :before
 
 -- name: scan_scheduled
--- The due times and ids of the next scheduled jobs, each with whether the job matches `:queue` and `:task`.
+-- The due times and ids of the next scheduled jobs, each with whether the job matches `:queue` and `:task`. The previous page
+-- ended at the due time `:run_at` and the id `:before`.
 select due, id, (:queue is null or queue = :queue) and (:task is null or task = :task)
 from rota_jobs
 where state = 'scheduled' and worker is null and due >= :run_at and (due > :run_at or id > :before)
@@ -233,7 +238,7 @@ id, task, queue, (select ended_at from rota_attempts where job = j.id and claim 
 (select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
 
 -- name: retrying
--- The newest waiting jobs whose last attempt failed, like `failures`.
+-- The newest waiting jobs whose last attempt failed, each with that attempt's exception type and the start of the job's reason.
 select {retrying_values} from rota_jobs as j where {is_retrying} order by id desc limit :limit
 
 -- name: retrying_of

@@ -14,7 +14,7 @@ from rota.stores.sql import rows
 from rota.stores.sql.database import Database
 
 _FIRST_STEP = 500
-"""Jobs examined in the first step of a scan. Each further step is four times as large."""
+"""Jobs examined in the first step of a scan. Each further step is normally four times as large, up to a maximum."""
 _MAX_STEP = 8_000
 _MAX_TEXT_STEP = 32_000
 _SLOW = 0.25
@@ -32,11 +32,11 @@ def scan(
 
     The scan resumes just past the id `before`. Despite the name, that also holds if `oldest_first` is true.
     """
-    query, first = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
+    query, start_id = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
     params = _params(which, attempted)
     step = _FIRST_STEP
     while True:
-        found = database.read(query, {**params, "before": before or first, "limit": step})
+        found = database.read(query, {**params, "before": before or start_id, "limit": step})
         yield from ((id, bool(matches)) for id, matches in found)
         if len(found) < step:
             return
@@ -48,7 +48,7 @@ def scan_text(
     database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
 ) -> Iterator[ScanStep]:
     """Like `scan`, with a text filter. Yields one `ScanStep` for each read, and sizes the next read by that read's duration."""
-    query, first = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
+    query, start_id = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
     is_sqlite = database.kind == "sqlite"
     translate = _glob if is_sqlite else _regex
     # The parameters for which the filter has no pattern are `None`.
@@ -58,7 +58,7 @@ def scan_text(
     step = _FIRST_STEP
     while True:
         began = monotonic()
-        [(examined, lowest, highest, ids)] = database.read(query, {**params, "before": before or first, "limit": step})
+        [(examined, lowest, highest, ids)] = database.read(query, {**params, "before": before or start_id, "limit": step})
         took = monotonic() - began
         before = highest if oldest_first else lowest
         if before is not None:
@@ -73,8 +73,8 @@ def scan_text(
 
 
 def scan_owned(database: Database, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-    # Unlike the other scans, this query reads the finished jobs of every state under `among_finished`.
-    params = {**_params(which, False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
+    # `_params` sets `among_finished` only if succeeded jobs are wanted. This query needs it if any final state is wanted.
+    params = {**_params(which, attempted=False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
     while True:
         found = database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})
         if not found:
@@ -117,8 +117,11 @@ def _params(which: Filter, attempted: bool) -> Params:
 def _like(pattern: TextPattern, *, ignores_case: bool) -> str:
     """Return a `like` pattern that matches at least the texts that `pattern` matches.
 
-    Each element of `pattern` has the characters that may stand at one position. Where `like` cannot test for them, `_` allows
-    any character. `!` is the escape character.
+    Each element of `pattern` has the characters that may stand at one position. `ignores_case` is whether the database's `like`
+    ignores the case of ASCII letters. `!` is the escape character.
+
+    A position becomes `_`, which allows any character, if one of its characters is not ASCII. It also becomes `_` if it has
+    several characters and `like` does not ignore case.
     """
     parts = []
     for letters in pattern:

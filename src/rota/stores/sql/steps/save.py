@@ -1,7 +1,10 @@
 """Saves steps and their children in a SQL database, and converts the rows of links.
 
-A step is stored as a link, which is a row of `rota_links`. The parameter `known` has the links that the running attempt relies
-on. A write is refused as `DIVERGED` if the stored links differ from the known links.
+A step is stored as a link, which is a row of `rota_links`. A gather is a step that enqueues child jobs and waits for them. The
+job has a further link to each child.
+
+The parameter `known` has the links that the running attempt relies on. A write is refused as `DIVERGED` if the stored links
+differ from the known links.
 
 The return type `Steps` has nothing to do with a job's steps. It is a generator that yields queries and receives their rows, and
 `run_steps` runs it. The functions whose names end in `_steps` return such generators.
@@ -24,7 +27,10 @@ from rota.stores.sql.insert import add
 
 
 def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[Link], name: str, result: str | None) -> bool:
-    """Save a new step without children in one round trip. Return false if nothing was saved: then call `save_step`."""
+    """Try to save a new step without children in one round trip, and return whether the step was saved.
+
+    If the step was not saved, the caller must fall back to `save_step`.
+    """
     # The query can check only one known link, and only that the link has succeeded.
     if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
         return False
@@ -53,7 +59,7 @@ def save_step(
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
         # The step is already saved. If its stored result is the same, this call is a harmless repeat.
-        found = run_steps(run, _named_steps(job, 1, name, None))
+        found = run_steps(run, _named_steps(job, limit=1, name=name, after=None))
         return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
     run_steps(run, mark_steps(worker, job, claim))
     for chunk in chunked(children):
@@ -101,7 +107,7 @@ def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> in
 
 def version_links(run: Run, job: str) -> list[Link]:
     """Return the job's version as a list of one link, or an empty list if the job has no version."""
-    return run_steps(run, _named_steps(job, 1, VERSION_LINK, None))
+    return run_steps(run, _named_steps(job, limit=1, name=VERSION_LINK, after=None))
 
 
 def replace_children(
@@ -124,15 +130,16 @@ def replace_children(
 def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
     """Record that a child of each of these gathers runs at most once. A row of `gathers` has a job id and a step name.
 
-    The given gathers get the mark `AT_MOST_ONCE`. Their jobs may themselves be children of other gathers. The loop climbs to
-    those ancestor gathers, one level in each pass, and gives them the mark `LEADS_TO_ONCE`.
+    The record is a mark: a link whose name is the gather's name plus a suffix. The given gathers get the suffix `AT_MOST_ONCE`.
+    Their jobs may themselves be children of other gathers. The loop climbs to those ancestor gathers, one level in each pass,
+    and marks them with the suffix `LEADS_TO_ONCE`.
     """
-    mark = AT_MOST_ONCE
+    suffix = AT_MOST_ONCE
     while gathers:
         for job, name in sorted(map(tuple, gathers)):
-            run("mark_gather", {"job_id": job, "name": name, "mark": name + mark})
-        mark = LEADS_TO_ONCE
-        gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": mark})
+            run("mark_gather", {"job_id": job, "name": name, "mark": name + suffix})
+        suffix = LEADS_TO_ONCE
+        gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": suffix})
 
 
 def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
@@ -179,7 +186,8 @@ def claim_params(worker: str, job: str, claim: int) -> Params:
 def link(row: Row) -> Link:
     """Convert a link's row.
 
-    Only a link that has ended has an outcome. If an ended link has no stored outcome, its parent was deleted.
+    A link's parent, if it has one, is the job that the link waits for. Only a link in the stage "ended" or "counted" has an
+    outcome. If such a link has no stored outcome, its parent was deleted.
     """
     job, name, n, parent, strict, output, stage, outcome, result, reason, arrival = row
     if stage not in ("ended", "counted"):

@@ -62,7 +62,8 @@ class SqlSteps(SqlFeature):
         add = partial(signals.add_links, worker=worker, job=job, claim=claim, known=known, links=links)
         if durable:
             return self._database.transaction(add)
-        # A fast transaction is not durable. `one_by_one` adapts its sender to the single queries that `add` runs.
+        # A fast transaction is not durable. Its `send` takes a list of queries, whereas `add` runs one query at a time.
+        # `one_by_one` adapts the two.
         return self._database.fast_transaction(lambda send, _: add(one_by_one(send)))
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
