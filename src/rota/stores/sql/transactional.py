@@ -1,4 +1,7 @@
-"""Transactional completion in SQL: finishes jobs, or saves a step, inside the caller's transaction."""
+"""Transactional completion in SQL: finishes jobs, or saves a step, inside the caller's transaction.
+
+`Steps`, and the suffix `_steps` of a function, mean a generator of queries. They are unrelated to the steps that a task saves.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +23,8 @@ from rota.stores.sql.steps.save import mark_steps, refusal_steps
 def lock_steps() -> Steps[None]:
     """Take SQLite's write lock.
 
-    A transaction that begins with a read could not get the lock later, because workers write all the time.
+    SQLite refuses the lock to a transaction if another connection has committed since the transaction's first read. Workers
+    commit all the time, so the lock must be taken before any read.
     """
     yield "lock_file", {}
 
@@ -41,7 +45,8 @@ def finish_steps(
 ) -> Steps[None]:
     """Record an attempt's outcome, progress and last stream items. As in `Store.finish`, the claim must still be current.
 
-    `others` are the completions of the other items of the attempt's batch.
+    `own` is the completion of the attempt's own job, and `items` are that job's stream items. If the attempt runs a batch,
+    `others` are the completions of the batch's other jobs.
 
     The finished job is always kept, so that its worker can see that the transaction committed. Partitions are not locked,
     because every claim under the limit would wait for that lock. The job's permits stop counting at the commit, and its worker
@@ -90,7 +95,9 @@ def save_steps(
 def close_steps(
     worker: str, job: str, claim: int, known: Sequence[Link], entries: Sequence[tuple[str, str]]
 ) -> Steps[Appended | None]:
-    """Prepare for `finish_steps`: check the `known` links, on which the job's success rests, and save `entries` as steps.
+    """Prepare for `finish_steps`: check that the `known` links are still stored, and save `entries` as steps.
+
+    The job's success depends on the `known` links. Each entry is the name and the result of a step.
 
     Returns the reason if this attempt may not write to the job, and otherwise `None`.
     """
@@ -105,8 +112,10 @@ def close_steps(
 def attempt_state(worker: str, id: str, claim: int) -> Steps[State | None]:
     """Return the state of an attempt that uses transactional completion: running, succeeded, or `None` for neither.
 
-    Every outcome but success leaves an attempt record. An attempt that has ended without one therefore succeeded, even if the
-    job was retried manually since. A deleted job proves nothing, because another attempt may have succeeded.
+    The job's row shows the state, unless the job has been requeued since the attempt. In that case the attempt records decide.
+    Every outcome but success leaves a record, so an attempt without a record succeeded, and the job was then retried manually.
+
+    A deleted job gives `None`, because another attempt may have succeeded.
     """
     row = yield from _row(id)
     if not was_requeued(claim, row):

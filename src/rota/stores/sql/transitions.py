@@ -47,7 +47,8 @@ class _Claim(NamedTuple):
 
     @property
     def losses(self) -> int:
-        # The stored count is capped, because an older process resets a job's attempts without resetting its losses.
+        # Cap the stored count at the number of earlier attempts, because an older process resets a job's attempts without
+        # resetting its losses.
         return total_losses(min(self.counted_losses, self.attempt - 1), self.spared)
 
     @property
@@ -70,19 +71,19 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
     job_counts = Counter(job.worker for job in claimed)
     may_have_more = len(claimed) >= limit
     if may_have_more:
-        # The limit may have cut off some jobs of a worker. Reading two more for each worker is enough to know whether a job was
-        # its worker's only one, both in this rescue and in the next.
+        # A job may be blamed for a crash if it was its worker's only job, but `limit` may have cut off the worker's other jobs.
+        # So read up to two more jobs of each worker. That shows whether none, one or several are left for the next rescue.
         for worker, count in list(job_counts.items()):
-            rest = _claimed_by(run, [worker], count + 2)[count:]
-            job_counts[worker] += len(rest)
-            # A single job that is left over would look like the worker's only job to the next rescue, and could be blamed for
-            # the crash. So it is rescued now.
-            if len(rest) == 1 and rest[0].losses >= SUSPECT_AFTER:
-                claimed += rest
+            left_over = _claimed_by(run, [worker], limit=count + 2)[count:]
+            job_counts[worker] += len(left_over)
+            # A single job that is left over would look like the worker's only job to the next rescue. If the job has been lost
+            # often enough to be a suspect, it could then be blamed. So it is rescued now.
+            if len(left_over) == 1 and left_over[0].losses >= SUSPECT_AFTER:
+                claimed += left_over
 
     lost: list[Lost] = []
     unstarted: list[_Claim] = []
-    groups: dict[tuple[State, str, Cause | None], list[str]] = {}
+    ids_by_verdict: dict[tuple[State, str, Cause | None], list[str]] = {}
     for job in claimed:
         # Some workers record the start of each last attempt. If that record is missing, the job never ran and keeps its
         # attempt.
@@ -92,17 +93,17 @@ def rescue(run: Run, limit: int, now: Micros | None) -> list[Lost]:
             continue
         loss, reason, cause = _judge_loss(job, names[job.worker], alone=job_counts[job.worker] == 1)
         lost.append(loss)
-        groups.setdefault((loss.state, reason, cause), []).append(job.id)
+        ids_by_verdict.setdefault((loss.state, reason, cause), []).append(job.id)
 
-    for (state, reason, cause), group in groups.items():
-        _record_lost(run, state, group, reason, now, cause)
+    for (state, reason, cause), lost_ids in ids_by_verdict.items():
+        _record_lost(run, state, lost_ids, reason, now, cause)
     _release_jobs(run, unstarted, "its worker was lost before it started", now, Cause.UNSTARTED)
-    ids = [job.id for job in claimed]
+    rescued_ids = [job.id for job in claimed]
     if may_have_more:
         # The workers stay registered, so that the next rescue finds their remaining jobs.
-        _release_permits(run, ids, now)
+        _release_permits(run, rescued_ids, now)
     else:
-        _delete_workers(run, list(names), ids, now)
+        _delete_workers(run, list(names), rescued_ids, now)
     if any(job.state is State.QUEUED for job in lost):
         run("notify", {})
     return lost
@@ -154,28 +155,32 @@ def reconcile(run: Run, worker: str, in_flight: Sequence[str], now: Micros | Non
 def finish_after(run: Run, worker: str, completions: Sequence[Completion], now: Micros | None) -> Settled:
     """Record the outcomes of attempts whose own transaction rolled back, and release the permits of all attempts that ended.
 
-    First, the jobs that no open transaction is finishing are locked. If such a job still has the attempt's claim, the attempt's
-    transaction has rolled back. The states of the other jobs are read afterwards.
+    This function first locks the jobs, and skips any job that an open transaction is finishing. If a locked job still has the
+    attempt's claim, the attempt's transaction has rolled back. Only then does it read the state of each other attempt:
+
+    - Succeeded: the attempt's transaction has committed.
+    - Running: the transaction is still open. This is the only case in which the attempt has not ended.
+    - `None`: the attempt has lost its job, or the job was deleted.
     """
     ids = [completion.id for completion in completions]
     locked_here = {(id, claim) for id, claim in run("lock_own_jobs", {"ids": ids, "worker": worker})}
     rolled_back = [completion for completion in completions if (completion.id, completion.claim) in locked_here]
-    rest = [completion for completion in completions if (completion.id, completion.claim) not in locked_here]
+    others = [completion for completion in completions if (completion.id, completion.claim) not in locked_here]
     found: dict[str, JobRow] = {}
-    if rest:
-        jobs = map(rows.job, run("get", {"ids": [completion.id for completion in rest]}))
+    if others:
+        jobs = map(rows.job, run("get", {"ids": [completion.id for completion in others]}))
         found = {job.id: job for job in jobs}
-    states = {completion.id: _attempt_state(run, completion, worker, found.get(completion.id)) for completion in rest}
-    done = frozenset(id for id, state in states.items() if state is State.SUCCEEDED)
+    states = {completion.id: _attempt_state(run, completion, worker, found.get(completion.id)) for completion in others}
+    committed = frozenset(id for id, state in states.items() if state is State.SUCCEEDED)
     ended = [completion for completion in completions if states.get(completion.id) is not State.RUNNING]
-    calls = rows.charge_calls(worker, ended, now, done) + rows.completion_calls(worker, rolled_back, now)
+    calls = rows.charge_calls(worker, ended, now, done=committed) + rows.completion_calls(worker, rolled_back, now)
     calls += rows.release_permits_calls(ended, now)
     for query, params in calls:
         run(query, params)
     if any(query == "put_back" for query, _ in calls):
         run(*rows.wake_call(rolled_back, now))
     return Settled(
-        done=done,
+        done=committed,
         counted=frozenset(completion.id for completion in rolled_back),
         open=frozenset(id for id, state in states.items() if state is State.RUNNING),
     )
@@ -214,9 +219,9 @@ def change(
             if running:
                 run("request_cancel", {"ids": running})
         case Transition.RETRY:
-            if moved := _retry(run, waiting, {job: before[job] for job in finished}, now, fresh, restart):
+            if retried := _retry(run, waiting, {job: before[job] for job in finished}, now, fresh, restart):
                 run("notify", {})
-                after |= _lock_states(run, moved)
+                after |= _lock_states(run, retried)
         case Transition.DELETE:
             if waiting:
                 _recheck_last_holders(run, waiting, now)
@@ -246,7 +251,7 @@ def retry_from(run: Run, id: str, restart: Restart, now: Micros | None, only: Co
 def _retry(
     run: Run, waiting: list[str], finished: Mapping[str, State], now: Micros | None, fresh: bool, restart: Restart | None
 ) -> list[str]:
-    """Retry these locked jobs, and return those that were not refused."""
+    """Retry these locked jobs, and return those that were retried. A finished job is not retried if its unique key is taken."""
     restarted_names = set(restart.names if restart else ())
     children: list[Row] = []
     if fresh or restart is not None:
@@ -254,18 +259,20 @@ def _retry(
         _drop_steps(run, waiting, restart, now)
     if waiting:
         run("retry_waiting", {"ids": waiting, "now": now})
-    retried = retry_finished(run, finished, now, fresh=fresh, restart=restart)
-    if retried and (followers := reopen_followers(run, retried)):
+    # `requeued` also has the children that were requeued together with the finished jobs.
+    requeued = retry_finished(run, finished, now, fresh=fresh, restart=restart)
+    if requeued and (followers := reopen_followers(run, requeued)):
         _recheck_last_holders(run, followers, now)
         run("wait_again", {"ids": followers})
-    moved = {*waiting, *(id for id in retried if id in finished)}
-    # Cancel the unfinished children of the steps that were dropped.
-    unwanted = [child for job, step, child in children if job in moved and (fresh or step in restarted_names)]
+    retried = {*waiting, *(id for id in requeued if id in finished)}
+    # Cancel the unfinished children of the steps that were dropped. A retried job has lost all its steps if `fresh` is true,
+    # and otherwise the steps in `restarted_names`.
+    unwanted = [child for job, step, child in children if job in retried and (fresh or step in restarted_names)]
     if unwanted:
         states = run("lock_unfinished", {"ids": unwanted})
         cancel_waiting(run, [id for id, state in states if state != State.RUNNING], RESTARTED, now)
         run("request_cancel", {"ids": [id for id, state in states if state == State.RUNNING]})
-    return list(moved)
+    return list(retried)
 
 
 def _drop_steps(run: Run, waiting: list[str], restart: Restart | None, now: Micros | None) -> None:
@@ -289,7 +296,7 @@ def edit(run: Run, wanted: Edit, ids: Sequence[str], now: Micros | None, only: C
     after: dict[str, State | None] = dict(before)
     waiting = [job for job, state in before.items() if state in TRANSITIONS[Transition.EDIT] and (not only or state in only)]
     if waiting:
-        _recheck_last_holders(run, waiting, now)  # a partition that released these jobs may be waiting for them to start
+        _recheck_last_holders(run, waiting, now)  # a partition that queued these jobs may be waiting for them to start
         fields = {"priority": wanted.priority, "queue": wanted.queue, "run_at": wanted.run_at, "delay": wanted.delay}
         run("edit", fields | {"ids": waiting, "now": now})
         run("notify", {})
@@ -312,14 +319,18 @@ def cancel_waiting(run: Run, ids: list[str], reason: str, now: Micros | None) ->
 
 
 def adopt(run: Run, jobs: Sequence[Adopted], now: Micros | None) -> None:
-    """Store the permits that are missing. The partitions are locked first, because several workers adopt the same jobs."""
+    """Store the permits that these running jobs lack.
+
+    The partitions are locked first, because several workers adopt the same jobs.
+    """
     partitions = sorted({partition for job in jobs for partition in job.places})
     run("lock_partitions", {"partitions": as_json(partitions)})
-    taken = {tuple(row) for row in run("dump_permits", {"ids": [job.id for job in jobs]})}
+    stored_permits = {tuple(row) for row in run("dump_permits", {"ids": [job.id for job in jobs]})}
     by_partition: dict[tuple[str, str], dict[str, int]] = {}
-    for job in sorted(jobs, key=lambda job: job.claim):  # only a job's latest attempt can still be running
+    # If a job appears under two claims, only the later claim can still be running. The sort lets that claim win in the dict.
+    for job in sorted(jobs, key=lambda job: job.claim):
         for partition in job.places:
-            if (job.id, *partition) not in taken:
+            if (job.id, *partition) not in stored_permits:
                 by_partition.setdefault(partition, {})[job.id] = job.claim
     run(*rows.insert_permits_call(by_partition, adopted=True))
     recheck_partitions(run, partitions, now)
@@ -331,13 +342,15 @@ def recheck_limit(run: Run, name: str, now: Micros | None) -> None:
 
 
 def _delete_workers(run: Run, workers: list[str], ids: list[str], now: Micros | None) -> None:
-    """Delete workers, and release the permits of their jobs. `ids` has the ids of those jobs.
+    """Delete those of these workers that have no jobs left, and release the permits of their former jobs, `ids`.
+
+    A worker still has a job if a transactional completion is open. It stays registered as dead until that transaction ends.
 
     These workers may have been the last to declare a different size for a limit, so all partitions that hold jobs are
-    rechecked. The transaction locks partitions only here, in sorted order, because a deploy or a machine failure stops several
-    workers at once.
+    rechecked too.
 
-    A worker with an open transactional completion stays registered as dead until that transaction ends.
+    A deploy or a machine failure stops several workers at once, so several transactions may run this function together. To
+    avoid a deadlock, each transaction locks partitions only here, and in sorted order.
     """
     recheck_partitions(run, [*run("partitions_with_held_jobs", {"now": now}), *run("partitions_of_jobs", {"ids": ids})], now)
     gone = {id for (id,) in run("delete_workers", {"workers": workers})}
@@ -357,12 +370,15 @@ def _release_jobs(
     interrupted = [job.id for job in claimed if job.at_most_once and not job.cancelling]
     requeued = [job.id for job in claimed if not (job.at_most_once or job.cancelling)]
     if interrupted:
-        _finalize(run, interrupted, State.FAILED, "lost", INTERRUPTED_PREFIX + reason, now, Cause.INTERRUPTED)
+        _finalize(
+            run, interrupted, State.FAILED, outcome="lost", reason=INTERRUPTED_PREFIX + reason, now=now, cause=Cause.INTERRUPTED
+        )
     if cancelled:
-        _finalize(run, cancelled, State.CANCELLED, "cancelled", "cancelled while running", now)
+        _finalize(run, cancelled, State.CANCELLED, outcome="cancelled", reason="cancelled while running", now=now)
     if requeued:
         _record(run, requeued, "released", reason, now, cause)
         spared = int(cause is not None)
+        # `excuse` is 1 if the claim uses no attempt. `number` is added to the job's `spared` count.
         run("requeue", {"ids": requeued, "excuse": 1, "number": spared, "reason": reason})
         run("notify", {})
     return [job.id for job in claimed]
@@ -377,7 +393,7 @@ def _release_permits(run: Run, ids: list[str], now: Micros | None) -> None:
 def _recheck_last_holders(run: Run, ids: list[str], now: Micros | None) -> None:
     """For each of these jobs that is queued, mark the partition that last held it for a recheck.
 
-    That partition has released the job and expects it to use the free capacity.
+    That partition has moved the job from held to queued, and expects the job to use the free capacity.
     """
     recheck_partitions(run, run("last_held_by", {"ids": ids}), now)
 
@@ -409,6 +425,7 @@ def _record_lost(run: Run, state: State, ids: list[str], reason: str, now: Micro
     else:
         _record(run, ids, "lost", reason, now, cause)
         spared = int(cause is Cause.LOST_TOGETHER)
+        # A job that is spared uses no attempt (`excuse`), and its `spared` count rises by one (`number`).
         run("requeue", {"ids": ids, "excuse": spared, "number": spared, "reason": reason})
 
 

@@ -1,4 +1,8 @@
-"""A worker's channel to SQLite: queries run as they are sent, and a watch detects commits by other connections."""
+"""A worker's channel to SQLite: queries run as they are sent, and a watch detects commits by other connections.
+
+The watch of a file polls SQLite's `data_version`, and the constants below time those polls. Where inotify is available, it
+reports each write to the file. The write is not yet committed at that moment, so the watch polls fast until it sees the commit.
+"""
 
 from __future__ import annotations
 
@@ -15,20 +19,25 @@ from rota.stores.base.dialect import Call, Params, Row
 from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
-"""Seconds between polls without inotify. A poll takes no lock, and costs less than waking the thread for it."""
+"""Seconds between polls without inotify. A poll takes no lock, so most of its cost is waking the thread."""
 _SLOW_POLL_INTERVAL = 0.016
 """Seconds between polls while commits arrive in quick succession and none of them has work for this worker."""
 _FALLBACK_POLL_INTERVAL = 0.25
 """Seconds between polls with inotify, which misses writes from another machine that shares the file."""
 _FAST_POLL_PERIOD = 0.05
-"""Seconds of fast polling after a write, because inotify reports a write before the write is committed."""
+"""How many seconds the fast polling lasts after a write, unless the commit is seen sooner."""
 _FAST_POLL_INTERVAL = 0.001
+"""Seconds between the fast polls. It is also how long after the write `_FIRST_POLL_INTERVAL` applies instead."""
 _FIRST_POLL_INTERVAL = 0.0005
 """Seconds between polls in the first millisecond after a write, in which a fast disk commits it."""
 _BACKOFF_DIVISOR = 8
 """After the fast polls, the interval is an eighth of the time since the write, since a slow disk may delay the commit."""
 _QUIET_INTERVAL = 0.005
-"""Seconds from a commit to the next poll. That poll is only for a transaction that wrote before the commit was seen."""
+"""Seconds from seeing a commit to the next poll, if inotify reports no new write.
+
+The watch discards inotify's events when it sees a commit. Some of those events may belong to the next transaction, whose commit
+only a poll can then find.
+"""
 
 
 class Version(NamedTuple):
@@ -100,8 +109,8 @@ class DirectChannel:
         if not on_notify:
             self._timers = None
             return self._watch.wait(timeout, wakeup)
-        [(_, claim)] = on_notify
-        if not self._watch.wait(timeout, wakeup, lambda: self._has_work(claim)):
+        [(_, claim_params)] = on_notify
+        if not self._watch.wait(timeout, wakeup, matters=lambda: self._has_work(claim_params)):
             return False
         if self._may_claim:
             self.send(on_notify, durable=False)
@@ -113,8 +122,12 @@ class DirectChannel:
         self._watch.close()
 
     def _has_work(self, claim: Params) -> bool:
-        """Return whether the worker may have a job to claim, a queue to discover, links to settle or a timer to set."""
+        """Return whether the worker may have a job to claim, a queue to discover, links to settle or a timer to set.
+
+        `claim` has the parameters of the worker's claim query. This method also sets `_may_claim`.
+        """
         queues = cast("list[str]", claim["queues"])
+        # `first_queue` is the alphabetically first queue that has queued jobs, whether or not this worker serves it.
         [[first_queue, pending_link, *timers]] = self._read("outlook", {})
         if first_queue is None:
             self._may_claim = False
@@ -125,12 +138,13 @@ class DirectChannel:
         if has_limits and not self._may_claim:
             self._may_claim = bool(self._read("limits_pending", claim))
         if self._may_claim:
-            # A worker that gets a job does not look at its timers. So `_timers` is not updated here, and a change of the timers
-            # is still reported after the claim's own commit.
+            # A worker that gets a job does not look at its timers. So `_timers` keeps its old value here. The claim's own
+            # commit causes another call of this method, which can then still report a change of the timers.
             return True
         timers_changed = timers != self._timers
         self._timers = timers
-        return first_queue is not None or pending_link is not None or timers_changed
+        may_discover_queue = first_queue is not None  # jobs are queued, but not in the claim's queues
+        return may_discover_queue or pending_link is not None or timers_changed
 
 
 class CommitWatch:
@@ -146,7 +160,11 @@ class CommitWatch:
         self._uncommitted = False
         """Whether the last activity was a write whose commit has not been seen yet."""
         self._polls_slowly = False
-        """Whether the last commit of another process did not matter. Only the worker that got the last job polls fast."""
+        """Whether the last commit of another process did not matter to this worker.
+
+        The watch then ignores inotify for `_SLOW_POLL_INTERVAL`. So on a busy file, only the worker that got the last job wakes
+        at each write.
+        """
 
     def wait(self, timeout: float, wakeup: Wakeup, matters: Callable[[], bool] | None = None) -> bool:
         deadline = monotonic() + timeout
@@ -185,16 +203,16 @@ class CommitWatch:
         """Sleep until the next poll, a write or a wake-up. Return whether it was a wake-up."""
         if self._file_watch is None:
             return wakeup.wait(min(left, _POLL_INTERVAL))
-        since = now - self._active_at
-        if self._uncommitted and since < _FAST_POLL_INTERVAL:
-            time.sleep(min(left, _FIRST_POLL_INTERVAL))  # `wait` rounds up to milliseconds
+        quiet_for = now - self._active_at
+        if self._uncommitted and quiet_for < _FAST_POLL_INTERVAL:
+            time.sleep(min(left, _FIRST_POLL_INTERVAL))  # `wakeup.wait` would round up to milliseconds
             return wakeup.wait(0.0)
-        if self._uncommitted and since < _FAST_POLL_PERIOD:
+        if self._uncommitted and quiet_for < _FAST_POLL_PERIOD:
             return wakeup.wait(min(left, _FAST_POLL_INTERVAL))
-        if self._polls_slowly and since < _SLOW_POLL_INTERVAL:
+        if self._polls_slowly and quiet_for < _SLOW_POLL_INTERVAL:
             return wakeup.wait(min(left, _SLOW_POLL_INTERVAL))
         # Back off: the longer ago the last activity was, the longer the sleep. inotify ends the sleep at the next write.
-        interval = since / _BACKOFF_DIVISOR if self._uncommitted else max(4 * since, _QUIET_INTERVAL)
+        interval = quiet_for / _BACKOFF_DIVISOR if self._uncommitted else max(4 * quiet_for, _QUIET_INTERVAL)
         woken = wakeup.wait(min(left, _FALLBACK_POLL_INTERVAL, interval), self._file_watch.file)
         if self._file_watch.modified():
             self._active_at = monotonic()

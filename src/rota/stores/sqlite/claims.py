@@ -21,25 +21,31 @@ FIRST_QUEUED = {
     "candidates_chosen": ("chosen_rowids", "candidates"),
     "candidates_skipping": ("first_skipping", "candidates"),
 }
-"""The two queries that implement each call. The first finds the row ids. The second reads those jobs, and may claim them."""
+"""For each query that callers name, the two queries that implement it on SQLite.
+
+The find query returns row ids. The jobs query reads the jobs with those row ids, and may claim them.
+"""
 FIRST_HELD = {"release_held": "release_held_by_task", "first_held_jobs": "first_held_jobs_by_task"}
 """For each query, the variant that uses the index of held jobs by task."""
 _SELECT = slice(1)
-"""The first statement of a query, which reads the jobs."""
+"""The first statement of a jobs query, which reads the jobs."""
 _UPDATE = slice(1, None)
 """The other statements, which claim the jobs."""
 MAX_INLINE = 65_536
-"""Arguments of this many characters are faster to read directly than packed into JSON."""
+"""Arguments of this many characters or more are faster to read directly than packed into JSON."""
 _ID, _ARGS, _PRIORITY, _DUE = 0, 3, 7, 8
 """Columns of a claimed job."""
 
 
 def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[Row]:
-    """Run one of `FIRST_QUEUED`, and return its jobs. For `plain_claim`, the row of `plain_claim_status` comes last.
+    """Run one of `FIRST_QUEUED` with the parameters `given`, and return its jobs.
 
-    The select returns null for a job's arguments if they exceed an equal share of `max_bytes`. The jobs can therefore exceed
-    `max_bytes` together only if some arguments are null. In that case `_with_large_args` reads those arguments and shortens the
-    list of jobs.
+    For `plain_claim`, the row of `plain_claim_status` follows the jobs. If that row leaves the jobs to `admit`, nothing is
+    claimed and only that row is returned.
+
+    Each job has an equal share of `max_bytes`, capped at `MAX_INLINE`. The jobs query returns null in place of arguments that
+    reach this share. If no arguments are null, all the jobs therefore fit in `max_bytes`. Otherwise `_with_large_args` reads
+    the missing arguments, and drops the jobs that come after `max_bytes` is reached.
     """
     params = {**without_paused(cursor, given)}
     params["max_inline"] = min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))

@@ -139,7 +139,8 @@ class SqliteDatabase:
         return self._engine.write(lambda cursor: func(cursor.run), durable=True)
 
     def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
-        return self.transaction(func)  # a frozen process's file lock cannot be broken
+        # This is an ordinary transaction, because SQLite has no way to break the file lock of a frozen process.
+        return self.transaction(func)
 
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
         def run_all(cursor: Cursor) -> T:
@@ -267,6 +268,7 @@ def _path(url: str) -> Path:
     if parts.path == "/:memory:":
         raise ConfigError("'sqlite:///:memory:' is not supported: for an in-memory store, write memory://")
     path = Path(unquote(parts.path[1:]))
-    if url.endswith(('"', "'")) and url.count(url[-1]) % 2 and not path.exists():
+    has_unopened_quote = url.endswith(('"', "'")) and url.count(url[-1]) % 2
+    if has_unopened_quote and not path.exists():
         raise ConfigError("the SQLite URL ends with a quote that was not opened: remove it")
     return path

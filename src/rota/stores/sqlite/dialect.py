@@ -33,12 +33,15 @@ class SqliteDialect:
 
     def __init__(self, place: str, files: Callable[[], list[Row]]) -> None:
         self.place = place
+        """The store's path, for messages."""
         self.home: str | None = None
+        """The store's path as SQLite reports it, or `None` until `learn` has run."""
         self._files = files
+        """Runs the query `files`, which lists a connection's database files, on the store's own connection."""
         self._checked: list[FileId | None] = []
         """The identities of the database, its write-ahead log and the log's index at the last check."""
         self._database: FileId | None = None
-        """The database file at the last check, to recognise it after a rename."""
+        """The identity of the database file at the last check, to recognise that file after a rename."""
 
     def learn(self) -> None:
         self.home = _main_file(self._files())
@@ -58,10 +61,11 @@ class SqliteDialect:
         return []
 
     def check(self, known_as: object | None) -> Steps[None]:
-        files = yield "files", {}
-        path = _main_file(files)
+        callers_files = yield "files", {}
+        path = _main_file(callers_files)
         if self.home is None:
             self.learn()
+        # With equal paths, the file must still exist. `_checked_file_id` also raises if a connection has a stale file open.
         if path and path == self.home and self._checked_file_id(path) is not None:
             return
         if not _same_file(path, self.home or ""):
@@ -75,22 +79,22 @@ class SqliteDialect:
     def _checked_file_id(self, path: str) -> FileId | None:
         """Return the identity of the file at this path, if there is one.
 
-        Raises `StoreUnavailable` while any connection of this process has a deleted or renamed file open. SQLite does not
-        reveal which connection has the stale file, so it may be the caller's connection.
+        Raises `StoreUnavailable` if one of the database's files was deleted or renamed, and any connection of this process
+        still has that stale file open. SQLite does not reveal which connection it is, so it may be the caller's connection.
         """
-        names = [path, f"{path}-wal", f"{path}-shm"]
-        current = [quiet_file_id(name) or file_id(name) for name in names]
-        database = current[0]
-        if current == self._checked:
-            return database
+        paths = [path, f"{path}-wal", f"{path}-shm"]
+        current_ids = [quiet_file_id(each) or file_id(each) for each in paths]
+        database_id = current_ids[0]
+        if current_ids == self._checked:
+            return database_id
         # The identity of the earlier database file, if the path now leads to another file.
-        previous = self._database if self._database != database else None
+        previous_id = self._database if self._database != database_id else None
 
         def stale_path() -> str | None:
             """Return a path whose deleted or renamed file is still open in this process."""
-            if deleted := deleted_but_open(names):
+            if deleted := deleted_but_open(paths):
                 return deleted
-            return path if previous and open_under(previous) else None
+            return path if previous_id and open_under(previous_id) else None
 
         if stale_path():
             self._files()  # makes the store reopen its own connections
@@ -99,9 +103,9 @@ class SqliteDialect:
                     f"the SQLite file {name} was deleted or replaced, and a connection of this process still uses the old one: "
                     "close all connections that were opened before, and reconnect"
                 )
-        self._checked = current
-        self._database = database
-        return database
+        self._checked = current_ids
+        self._database = database_id
+        return database_id
 
     def meaning(self, error: BaseException) -> StoreError:
         driver = _driver_error(error)

@@ -60,7 +60,11 @@ log = logging.getLogger("rota")
 
 
 class FileEngine:
-    """The connections to a file. A write waits first for this process's other threads, then for other processes."""
+    """The connections to a file. A write waits first for this process's other threads, then for other processes.
+
+    The lock `_writing` guards the write connection, and the lock `_reading` guards the read connection. Opening or closing the
+    connections needs both locks.
+    """
 
     _pid: int
 
@@ -106,7 +110,11 @@ class FileEngine:
         return translate(error, self.path, self._timeout)
 
     def _before_fork(self) -> None:
-        """Wait for other threads and close the file, so that the child does not inherit SQLite's record of its locks."""
+        """Take both locks and, in WAL mode, close the file, so that the child does not inherit SQLite's record of file locks.
+
+        This does nothing in a forked child that has not reset its inherited locks yet. It also does nothing in a thread that
+        forks during its own write, because that thread would wait for itself.
+        """
         if self._pid != os.getpid() or self._writer_thread == threading.get_ident():
             return
         taken = [lock for lock in (self._writing, self._reading) if lock.acquire(timeout=_FORK_TIMEOUT)]
@@ -162,9 +170,10 @@ class FileEngine:
 
     def ready(self, auto_migrate: bool) -> list[str]:
         self._reset_if_forked()
-        # A stale file cannot be reopened inside this thread's own transaction. `_with_writer` then raises after the commit.
-        stale = self._changed() or self._became_writable()
-        if self._writer is None or (stale and self._writer_thread != threading.get_ident()):
+        needs_reopening = self._changed() or self._became_writable()
+        # The file cannot be reopened inside this thread's own transaction. If the file was deleted or replaced and that
+        # transaction is durable, `_with_writer` raises after the commit.
+        if self._writer is None or (needs_reopening and self._writer_thread != threading.get_ident()):
             with self._writing, self._reading, self._errors:
                 if self._changed():
                     self._close_stale(will_reopen=True)
@@ -194,7 +203,10 @@ class FileEngine:
         return self._opened_read_only and is_writable(self.path)
 
     def _close_read_only(self) -> None:
-        """Close the connections that this process opened to the file while it was read-only. The caller holds both locks."""
+        """Close this engine's connections, and the idle ones of any other engine that opened the file while it was read-only.
+
+        The caller holds both locks.
+        """
         self._close()
         for engine in _live_engines():
             if engine._opened_read_only and engine.path == self.path:
@@ -203,8 +215,9 @@ class FileEngine:
     def _close_stale(self, will_reopen: bool) -> None:
         """Close the connections to files that were deleted or replaced. The caller holds both locks.
 
-        This first tries to save the commits in the old write-ahead log. If `will_reopen` is true, it keeps trying for the full
-        busy timeout instead of `_CONFLICT_WAIT`, and logs a warning.
+        This first tries to save the commits in the old write-ahead log. It keeps trying for the busy timeout if `will_reopen`
+        is true, and otherwise for `_CONFLICT_WAIT`. With `will_reopen`, it also logs a warning about the deleted or replaced
+        file.
         """
         files, writer, reader = self._files, self._writer, self._reader
         if files is None or writer is None or reader is None:
@@ -251,8 +264,8 @@ class FileEngine:
         """Run `func` on a temporary connection that creates and changes nothing. Return `None` if there is no file."""
         if not self.path.exists():
             return None
-        wal = self._check_pairing()
-        with self._errors, closing(self._connect(wal)) as reader:
+        wal_file_ids = self._check_pairing()
+        with self._errors, closing(self._connect(wal_file_ids)) as reader:
             return func(reader)
 
     def read(self, query: str, params: Params) -> list[Row]:
@@ -297,7 +310,7 @@ class FileEngine:
             lock.release()
 
     def _connect(self, wal: Mapping[str, FileId | None]) -> sqlite3.Connection:
-        """Open the database and its write-ahead log. `wal` is the result of `_check_pairing`."""
+        """Open the database and its write-ahead log. `wal` has the file identities that `_check_pairing` returned."""
         with self._errors:
             connection = connect(self.path)
             connection.execute("pragma busy_timeout = 0")
@@ -378,13 +391,14 @@ class FileEngine:
     def _check_pairing(self) -> Mapping[str, FileId | None]:
         """Return the identities of the write-ahead log and its index, once the database is safe to open.
 
-        Raises if, after `_CONFLICT_WAIT`, SQLite would still pair the database with the wrong log. That corrupts the database.
+        It is unsafe while SQLite would pair the database with the wrong log, which would corrupt the database. Raises
+        `StoreUnavailable` if it is still unsafe after `_CONFLICT_WAIT`.
         """
         deadline = monotonic() + _CONFLICT_WAIT
         while True:
-            wal = wal_ids(self.path)
+            wal_file_ids = wal_ids(self.path)
             if (reason := conflict(self.path)) is None:
-                return wal
+                return wal_file_ids
             if monotonic() > deadline:
                 raise unsafe_error(self.path, reason)
             # The conflict may come from another engine of this process that still has the old files open.
@@ -400,23 +414,23 @@ class FileEngine:
             raise StoreUnavailable(
                 f"the SQLite file {self.path} was deleted while in use: restore it, or create an empty one with `rota migrate`"
             )
-        wal = self._check_pairing()
+        wal_ids_before = self._check_pairing()
         if not self._auto_migrate and (mismatch := self._schema_mismatch()) is not None:
             raise mismatch
-        before = file_id(self.path)
+        id_before = file_id(self.path)
         self._opened_read_only = not is_writable(self.path)
-        writer = self._connect(wal)
-        database = before or file_id(self.path)  # a new file has an identity only once the connection has created it
+        writer = self._connect(wal_ids_before)
+        database_id = id_before or file_id(self.path)  # a new file has an identity only once the connection has created it
         try:
             ran = self._prepare(writer)
             [journal] = writer.execute("pragma journal_mode").fetchone()
-            files = OpenFiles(self.path, database, wal if journal == "wal" else {})
-            wal = wal_ids(self.path)
+            files = OpenFiles(self.path, database_id, wal_ids_before if journal == "wal" else {})
+            wal_ids_after = wal_ids(self.path)
             if changed := files.changed():  # the reader would be paired with other files than the writer
                 files.save_wal(writer)
                 files.close([writer])
                 raise unsafe_error(self.path, f"{changed} was deleted or replaced just now: try again")
-            reader = self._connect(wal)
+            reader = self._connect(wal_ids_after)
         except BaseException:
             writer.close()
             raise

@@ -70,11 +70,14 @@ class OpenFiles:
     def save_wal(self, writer: sqlite3.Connection) -> bool:
         """Checkpoint a WAL that was separated from its database, so that its commits survive.
 
+        The two are separated if only the WAL was deleted, or if only the database has left its path (`_moved`).
+
         Returns false if the database was too busy for the checkpoint. Returns true otherwise, even if there is nothing to save.
         """
         if self._wal not in self._ids:
             return True
-        # Another process may have created an empty WAL by mistake. Give its `withdraw_wal` time to delete that file.
+        # If the WAL was deleted, a new connection of another process may have created an empty WAL in its place. Give that
+        # process's `withdraw_wal` time to delete the empty file.
         deadline = monotonic() + _WITHDRAWAL_WAIT
         while self._displaced() and monotonic() < deadline:
             time.sleep(0.01)
@@ -89,11 +92,13 @@ class OpenFiles:
         """Close stale connections without touching the files that have replaced theirs."""
         with ExitStack() as stack:
             if self._moved():
-                # SQLite neither checkpoints nor deletes anything when it closes a database that has moved.
+                # SQLite neither checkpoints nor deletes anything when it closes a database that has moved. So the old WAL and
+                # its index must be deleted here.
                 self._remove_orphans()
             elif self._wal in self._ids:
                 if not self._in_place(self._wal):
-                    self._remove_orphans()  # a write in progress elsewhere could still add the old WAL's frames to the index
+                    # Delete the old index too: a write in progress elsewhere could still add the old WAL's frames to it.
+                    self._remove_orphans()
                 # The last connection to close would checkpoint the old WAL and delete the new one. A read-only connection
                 # cannot do that, so open a read-only connection and close it last. The pragma is needed because a connection
                 # opens the files only at its first read.
@@ -134,9 +139,9 @@ def _opened_id(name: str, before: FileId | None) -> FileId | None:
     if found is not None and found == before:
         return found
     files = _open_files(os.getpid())
-    deleted = name not in files and f"{name} (deleted)" in files
-    vanished = found is None and before is not None
-    return _GONE if deleted or vanished else found
+    open_only_as_deleted = name not in files and f"{name} (deleted)" in files
+    path_vanished = found is None and before is not None
+    return _GONE if open_only_as_deleted or path_vanished else found
 
 
 @contextmanager
@@ -166,9 +171,9 @@ def conflict(path: Path) -> str | None:
     """
     real = path.resolve()
     wal, shm = f"{real}-wal", f"{real}-shm"
-    on_database, on_shm = _lock_holders([file_id(real), file_id(shm)])
+    database_pids, shm_pids = _lock_holders([file_id(real), file_id(shm)])
     # A process that locks the index but not the database may be using the index for an earlier database at this path.
-    for pid in on_shm - on_database:
+    for pid in shm_pids - database_pids:
         files = _open_files(pid)
         if shm in files and str(real) not in files:
             return (
@@ -177,11 +182,11 @@ def conflict(path: Path) -> str | None:
             )
     # The WAL is gone, but a process may still have unsaved commits in the deleted file.
     if file_id(wal) is None:
-        for pid in on_database:
+        for pid in database_pids:
             if _has_deleted_commits(_open_files(pid), wal):
                 return _unsaved(wal, pid)
     # This process locks the database but not the current index, so it may still be using a deleted index.
-    if os.getpid() in on_database - on_shm and f"{shm} (deleted)" in _open_files(os.getpid()):
+    if os.getpid() in database_pids - shm_pids and f"{shm} (deleted)" in _open_files(os.getpid()):
         return f"{shm} was deleted while another connection of this process uses it: close that connection"
     return None
 
@@ -192,15 +197,17 @@ def withdraw_wal(path: Path, before: Mapping[str, FileId | None]) -> str | None:
     Returns the description of that conflict, or `None` if there is none. This catches a WAL that was deleted between the call
     of `conflict` and the connection's first read. `before` is the result of `wal_ids` from before `conflict` was called.
     """
-    wal, _shm = before
-    old = before[wal]
-    if old is None or file_id(wal) == old or _size(wal) != 0:
+    wal, _shm = before  # the keys, which are the two paths
+    old_wal_id = before[wal]
+    # There is nothing to withdraw unless a WAL existed before, and a different, empty file is at its path now.
+    if old_wal_id is None or file_id(wal) == old_wal_id or _size(wal) != 0:
         return None
-    [on_database] = _lock_holders([file_id(path)])
-    for pid in on_database:
+    [database_pids] = _lock_holders([file_id(path)])
+    for pid in database_pids:
         files = _open_files(pid)
-        # Skip a process that has the new WAL open: it may merely have inherited a descriptor of the old WAL.
-        if wal not in files and _has_deleted_commits(files, wal) and file_id(files[f"{wal} (deleted)"]) == old:
+        # Look for a process that still has the old WAL open, with commits in it. Skip a process that has the new WAL open too:
+        # it may merely have inherited a descriptor of the old WAL.
+        if wal not in files and _has_deleted_commits(files, wal) and file_id(files[f"{wal} (deleted)"]) == old_wal_id:
             Path(wal).unlink(missing_ok=True)
             return _unsaved(wal, pid)
     return None

@@ -25,45 +25,53 @@ _ID, _ARGS, _CLAIM = 0, 3, 4
 
 
 def run_handover(run: Run, params: Params) -> list[Row]:
-    """Do what the query `hand_over` does on Postgres, with the same parameters and result."""
-    holding = [Partition(*row) for row in run("holding_partitions", params)]
-    if not holding:
+    """Claim waiting jobs with the permits that a worker has just freed, and return each job with its partition.
+
+    The parameters and the result are those of the query `hand_over` on Postgres. `partitions` lists the partitions whose
+    permits were freed. The rule that chooses the jobs is in `rota.rules.limits.handover`.
+    """
+    # Of the partitions with freed permits, only those that hold jobs matter.
+    freed = [Partition(*row) for row in run("holding_partitions", params)]
+    if not freed:
         return []
     declared = _decode(cast(str, params["partitions"]))
     tasks_by_limit = {name: tasks for name, _, _, tasks in declared}
     sizes = {name: size for name, _, size, _ in declared} | _overridden_sizes(run)
-    locked = count_usage(holding, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
-    free = _free_permits(locked, sizes)
+    locked = count_usage(freed, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
+    free_permits = _free_permits(locked, sizes)
 
     # The held jobs compete with the queued jobs, and with the held jobs of other partitions that are due for a recheck.
     slots = cast(int, params["limit"])
     queues = cast(list[str], params["queues"])
+    most_per_partition = max(0, min(max(free_permits.values()), slots))
     # Read one held job more than can be taken, to learn whether a partition still holds jobs afterwards.
-    many = max(0, min(max(free.values()), slots)) + 1
-    due_rows = run("due_partitions", {**params, "limit": len(holding) + MAX_DUE_PARTITIONS + 1})
-    others_due = {Partition(*row) for row in due_rows}.difference(free)
-    rivals = partitions_json([*holding, *others_due])
-    found = run("first_waiting", {"partitions": rivals, "many": many, "queues": queues, "limit": slots})
+    held_to_read = most_per_partition + 1
+    # The freed partitions may be due too. This limit still shows whether more than `MAX_DUE_PARTITIONS` others are due.
+    due_rows = run("due_partitions", {**params, "limit": len(freed) + MAX_DUE_PARTITIONS + 1})
+    others_due = {Partition(*row) for row in due_rows}.difference(free_permits)
+    competing = partitions_json([*freed, *others_due])
+    waiting_rows = run("first_waiting", {"partitions": competing, "many": held_to_read, "queues": queues, "limit": slots})
 
-    # The partitions that are not in a cooldown.
+    # The freed partitions that are not in a cooldown.
     open_now = {partition for partition, state in locked.states.items() if (state.usage.closed_until or 0) <= locked.now}
     waiting: list[Waiting] = []
-    held: dict[str, Partition] = {}
-    for _, _, id, task, queue, name, key, is_held in sorted(found, key=tuple):  # in claim order
+    held_by: dict[str, Partition] = {}
+    # A row begins with the negated priority, the due time and the id, so sorting the rows gives the claim order.
+    for _, _, id, task, queue, name, key, is_held in sorted(waiting_rows, key=tuple):
         partition = None if name is None else Partition(name, key)
         may_take = partition in open_now and task in tasks_by_limit[name] and queue in queues
         waiting.append(Waiting(id, partition, may_take))
         if is_held and partition is not None:
-            held[id] = partition
+            held_by[id] = partition
     # Take no job if there are too many due partitions to compare them all, or if the worker is no longer registered.
     blocked = len(others_due) > MAX_DUE_PARTITIONS or not run("worker_exists", params)
-    taken = {} if blocked else hand_over(waiting, free, slots)
+    taken = {} if blocked else hand_over(waiting, free_permits, slots)
 
     if stale := [id for ids in locked.stale_permits for id in msgspec.json.decode(ids)]:
         run("delete_permits", {"permit_ids": as_json(stale)})
     claimed = _claim(run, params, taken) if taken else []
-    spare = Counter(free) - Counter(taken.values())
-    still_holding = {partition for id, partition in held.items() if id not in taken}
+    spare = Counter(free_permits) - Counter(taken.values())
+    still_holding = {partition for id, partition in held_by.items() if id not in taken}
     _update_rechecks(run, locked, spare, still_holding)
     return claimed
 
@@ -104,9 +112,12 @@ def _claim(run: Run, params: Params, taken: Mapping[str, Partition]) -> list[Row
 
 
 def _update_rechecks(run: Run, locked: LockedPartitions, spare: Counter[Partition], still_holding: set[Partition]) -> None:
-    """Mark the partitions that have spare permits and held jobs for a recheck, and unmark those without held jobs."""
+    """Mark the partitions that have spare permits and held jobs for a recheck, and unmark those without held jobs.
+
+    Both kinds get the same entry, because `update_partitions` itself clears the recheck time of a partition that holds no jobs.
+    """
     # An entry is (name, key, started_at, keep_until, opens_at, look_at). The two nulls leave `started_at` and `keep_until`
-    # unchanged. `look_at` is the time of the recheck, and the query clears it if the partition holds no jobs.
+    # unchanged. `look_at` is the time of the recheck.
     updates = [
         (partition.limit, partition.key, None, None, state.opens_at, locked.now)
         for partition, state in locked.states.items()

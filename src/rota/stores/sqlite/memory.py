@@ -38,7 +38,7 @@ class MemoryEngine:
         self._pid = os.getpid()
 
     def ready(self, auto_migrate: bool) -> list[str]:
-        if self._pid != os.getpid():
+        if self._pid != os.getpid():  # a forked child starts with an empty database of its own
             self._inherited.append(self._connection)
             self._start()
         if self._connection is None:

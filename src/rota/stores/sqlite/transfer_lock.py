@@ -54,6 +54,7 @@ def under_transfer_lock(cursor: Cursor, id: str, func: Callable[[Run], T]) -> T:
 
 
 def _drop_triggers(cursor: Cursor) -> None:
+    """Drop the triggers, and the table that stores the lock."""
     for name, _, _ in _triggers():
         cursor.script(f"drop trigger if exists {name}")
     cursor.script("drop table if exists rota_seal")

@@ -61,7 +61,10 @@ def check_known(connection: object) -> None:
 
 
 def needs_thread(connection: object) -> bool:
-    """Return whether an async call must run its blocking variant in a thread. `connection` may be `None`."""
+    """Return whether an async call must run its blocking variant in a thread, because it has no connection to write on.
+
+    That is so if `connection` is `None`, or is a `Deferring`, which stands for a transaction that no store can write in.
+    """
     return connection is None or isinstance(connection, Deferring)
 
 
@@ -131,7 +134,10 @@ async def achecked_dialect(store: Store, adapter: AsyncConnectionAdapter) -> Dia
 
     try:
         dialect = _dialect(store, adapter)
-        if dialect.home is None and not getattr(dialect, "learns_on_demand", False):
+        # `learn` blocks, so it must not run on the event loop. The check would call it if the store's database is still
+        # unknown, except in a dialect that learns on demand, whose check raises `Unverified` instead.
+        check_would_learn = dialect.home is None and not getattr(dialect, "learns_on_demand", False)
+        if check_would_learn:
             await to_thread(dialect.learn)
         try:
             await adapter.acheck(dialect)
@@ -145,9 +151,10 @@ async def achecked_dialect(store: Store, adapter: AsyncConnectionAdapter) -> Dia
 
 
 def _check_not_declared(store: Store, adapter: object) -> None:
-    """Raise `ConfigError` if the adapter is an `@app.transaction` that cannot defer calls for another store.
+    """Given a store that cannot join the transaction, raise `ConfigError` if it was declared with `@app.transaction`.
 
-    The commit records the work as done, so a crash after the commit would lose the deferred calls.
+    The call cannot be deferred until after the commit instead. The commit records the work as done, so a crash just after it
+    would lose the call. A `Deferring` transaction is exempt: no store writes in it, and it defers all its calls.
     """
     if isinstance(adapter, TwoWayAdapter) and not isinstance(adapter, Deferring):
         raise ConfigError(
@@ -202,7 +209,7 @@ def _adapter_of_type(cls: type) -> Callable[[Any], ConnectionAdapter | AsyncConn
 
 
 def _unwrapped(connection: object) -> object:
-    """Return the connection behind the proxies of tracing libraries, so that all proxies share one lock."""
+    """Return the connection behind the proxies of tracing libraries, so that all its proxies share one `connection_lock`."""
     # A transparent proxy reports its target's class as `__class__`, whereas `type` shows the proxy's own class.
     while type(connection) is not connection.__class__:
         inner = getattr(connection, "__wrapped__", None)

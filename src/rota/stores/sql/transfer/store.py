@@ -32,6 +32,8 @@ _MIN_ID = "00000000-0000-0000-0000-000000000000"
 
 
 class SqlTransfer(SqlFeature):
+    """The transfer operations of `SqlStore`. A seal is a transfer lock, of which `load` takes only the id."""
+
     def seal(self, seal: TransferLock) -> None:
         self._database.acquire_transfer_lock(seal)
         # An export does not show abandoned envelopes, so they are delivered before the jobs leave this store.
@@ -64,6 +66,7 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
     if not ids:
         return []
+    # `looks` is how many times in a row a job was released because the worker did not know its task.
     jobs = [(rows.job(fields), looks) for *fields, looks in read("dump", {"ids": ids})]
     attempts: dict[str, list[AttemptRow]] = {}
     for job, *fields in read("dump_attempts", {"ids": ids}):
@@ -72,10 +75,10 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
     links: dict[str, list[Link]] = {}
     for each in map(link, read("dump_links", {"ids": ids})):
         links.setdefault(each.job, []).append(each)
-    kept = {}
-    if parents := parent_ids(each for own in links.values() for each in own):
+    kept_outcomes = {}
+    if parents := parent_ids(each for job_links in links.values() for each in job_links):
         outcomes = map(kept_outcome, read("kept_outcomes", {"ids": parents}))
-        kept = {outcome.id: outcome for outcome in outcomes}
+        kept_outcomes = {outcome.id: outcome for outcome in outcomes}
     tickets = as_dict(read("dump_tickets", {"ids": ids}))
     starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
     logs: dict[str, list[LogRow]] = {}
@@ -84,15 +87,15 @@ def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
         logs.setdefault(log.job, []).append(log)
     exported_jobs = [
         ExportedJob(
-            job,
-            tuple(attempts.get(job.id, ())),
-            looks,
-            permits.get(job.id, ()),
-            tuple(links.get(job.id, ())),
-            tickets.get(job.id),
-            tuple(kept[id] for id in parent_ids(links.get(job.id, ())) if id in kept),
-            starts.get(job.id),
-            tuple(logs.get(job.id, ())),
+            job=job,
+            attempts=tuple(attempts.get(job.id, ())),
+            looks=looks,
+            places=permits.get(job.id, ()),
+            links=tuple(links.get(job.id, ())),
+            ticket=tickets.get(job.id),
+            kept=tuple(kept_outcomes[id] for id in parent_ids(links.get(job.id, ())) if id in kept_outcomes),
+            start=starts.get(job.id),
+            logs=tuple(logs.get(job.id, ())),
         )
         for job, looks in jobs
     ]
@@ -106,18 +109,19 @@ def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
     unfinished = [exported for exported in new.values() if exported.job.state not in FINAL]
     finished = [exported for exported in new.values() if exported.job.state in FINAL]
     attempts = [_attempt(exported, attempt) for exported in new.values() for attempt in exported.attempts]
-    for query, parts in (
+    for query, entries in (
         ("load_unfinished", _fields(unfinished)),
         ("load_finished", _fields(finished)),
         ("load_attempts", attempts),
     ):
-        if parts:
-            run(query, {"jobs": as_json(parts)})
+        if entries:
+            run(query, {"jobs": as_json(entries)})
     if logs := [log for exported in new.values() for log in exported.logs]:
         run("load_logs", {"entries": as_json(logs)})
     _restore_partitions(run, unfinished, now)
     for start in (exported.start for exported in unfinished if exported.start is not None):
         run("load_start", {"ids": [start.id], "number": start.claim, "at_most_once": start.at_most_once})
+    # A job of a sequence counts as linked even if it has no links.
     if linked := [exported for exported in new.values() if exported.links or exported.job.sequence is not None]:
         _load_links(run, linked)
     return len(new)
@@ -132,7 +136,8 @@ def _load_links(run: Run, linked: Sequence[ExportedJob]) -> None:
         fields = {"job_id": kept.id, "task": kept.task, "state": kept.state.value}
         run("load_kept_outcome", fields | {"reason": kept.reason, "result": kept.result})
     run("adopt_linked", {"ids": [exported.job.id for exported in linked]})
-    if any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links):
+    has_envelopes = any(each.name.endswith(envelope_name("")) for exported in linked for each in exported.links)
+    if has_envelopes:
         run_steps(run, require_steps(ENVELOPES))
 
 
@@ -179,17 +184,19 @@ def _fields(exported_jobs: Iterable[ExportedJob]) -> list[tuple[object, ...]]:
 def _links(exported: ExportedJob) -> Iterable[tuple[object, ...]]:
     """Yield the rows of a job's links for `load_links`: the fields of `Link`, the stage, and the position if it is a step.
 
-    A link without an outcome gets the stage "new", because its parent may not be loaded yet.
+    - A link with an outcome gets the stage "ended" if its job still has to count it, and otherwise "counted".
+    - A link without an outcome gets "new", because its parent may not be loaded yet. But if a step of a cancelled job enqueued
+      that parent, the link gets "abandoned".
     """
-    ended = {(each.name, each.n) for each in uncounted(exported)}
+    still_to_count = {(each.name, each.n) for each in uncounted(exported)}
     for position, each in enumerate(exported.links, 1):
         if each.outcome is not None:
-            stage = "ended" if (each.name, each.n) in ended else "counted"
-        elif each.name and exported.job.state is State.CANCELLED:  # the child of a cancelled job's step
+            stage = "ended" if (each.name, each.n) in still_to_count else "counted"
+        elif each.name and exported.job.state is State.CANCELLED:  # the links given at enqueue have an empty name
             stage = "abandoned"
         else:
             stage = "new"
-        is_step = each.parent is None and not each.n
+        is_step = each.parent is None and not each.n  # a step is link 0 of its name
         yield (*astuple(each), stage, position if is_step else None)
 
 
@@ -197,21 +204,21 @@ def _attempt(exported: ExportedJob, attempt: AttemptRow) -> tuple[object, ...]:
     """Return an attempt's row for `load_attempts`. The failure takes three columns, and a null message means no failure."""
     failure = attempt.failure or Failure("", "", "")
     message = None if attempt.failure is None else failure.message
-    *fields, _, cause = astuple(attempt)
+    *fields, _failure, cause = astuple(attempt)
     return (exported.job.id, *fields, failure.type, message, failure.trace, cause)
 
 
 def _restore_partitions(run: Run, unfinished: Iterable[ExportedJob], now: Micros | None) -> None:
     """Store the permits of the running jobs, and mark the partitions of the held jobs for a recheck."""
-    taken: dict[tuple[str, str], dict[str, int]] = {}
-    holding: set[tuple[str, str]] = set()
+    permits: dict[tuple[str, str], dict[str, int]] = {}  # for each partition, the claim numbers by job id
+    partitions_with_held_jobs: set[tuple[str, str]] = set()
     for exported in unfinished:
         for partition in exported.places:
-            taken.setdefault(partition, {})[exported.job.id] = exported.job.claim
+            permits.setdefault(partition, {})[exported.job.id] = exported.job.claim
         if exported.job.held_by is not None:
-            holding.add(exported.job.held_by)
-    if taken:
-        run("lock_partitions", {"partitions": as_json(sorted(taken))})
-        run(*insert_permits_call(taken))
-    if holding:
-        run("recheck_loaded_partitions", {"partitions": as_json(sorted(holding)), "now": now})
+            partitions_with_held_jobs.add(exported.job.held_by)
+    if permits:
+        run("lock_partitions", {"partitions": as_json(sorted(permits))})
+        run(*insert_permits_call(permits))
+    if partitions_with_held_jobs:
+        run("recheck_loaded_partitions", {"partitions": as_json(sorted(partitions_with_held_jobs)), "now": now})

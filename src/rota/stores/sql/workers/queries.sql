@@ -1,7 +1,7 @@
 -- The queries for workers and their leases.
 --
 -- A worker that is too old for the store is renamed to 'outdated:' and its id. So `substr(id, 1, 9)` is that prefix, and
--- `substr(id, 10)` is the id that its jobs have.
+-- `substr(id, 10)` is the original id, which the worker's jobs still have in their `worker` column.
 
 -- name: suspend_outdated
 -- Rename the workers that do not support this version, so that their claims find no registration. The rows keep their leases.
@@ -72,8 +72,8 @@ update rota_workers set lease_until = :now where id in (:worker, 'outdated:' || 
 select id, claim, cancelling from rota_jobs where id in :ids and worker = :worker
 
 -- name: lock_worker
--- Keep a worker from claiming until the transaction ends. This form takes no row lock, because a write transaction on SQLite
--- already excludes all others.
+-- Keep a worker from claiming until the transaction ends. Postgres overrides this query to lock the worker's row. SQLite needs
+-- no row lock, because a write transaction already excludes all others.
 select 1 from rota_workers where id = :worker
 
 -- name: delete_workers

@@ -86,13 +86,13 @@ class SqlWorkers(SqlFeature):
         return [replace(worker, asleep=True) if worker.id in asleep else worker for worker in known]
 
     def lost(self, limit: int, now: Micros | None = None) -> Reaped:
-        taken: list[Lost] = []
+        rescued: list[Lost] = []
         lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
         if lease_until is not None and lease_until <= current_time:
-            taken = self._database.rescue(lambda run: transitions.rescue(run, limit, now))
+            rescued = self._database.rescue(lambda run: transitions.rescue(run, limit, now))
             settle_if_pending(self._database, now)
             lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
-        return Reaped(taken, None if lease_until is None else max(0, lease_until - current_time))
+        return Reaped(rescued, None if lease_until is None else max(0, lease_until - current_time))
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         return self._database.transaction(lambda run: transitions.reconcile(run, worker, in_hand, now))
@@ -100,16 +100,16 @@ class SqlWorkers(SqlFeature):
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
         # If a job appears under two claims, only the later claim can be current. The sort lets that claim win in the dict.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
-        call: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
+        record: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
         if at_most_once_ids := [start.id for start in starts if start.at_most_once]:
-            # These starts are recorded durably. The gathers that enqueued the jobs get a mark, so that a retry does not repeat
-            # the jobs.
-            unmarked: Call = ("unmarked_gathers", {"ids": at_most_once_ids, "name": dependencies.AT_MOST_ONCE})
-            owned, gathers = self._database.send([call, unmarked])
+            # These starts are recorded durably. If a gather enqueued one of the jobs, the gather gets a mark, so that a retry
+            # of the gathering job does not repeat that job.
+            find_gathers: Call = ("unmarked_gathers", {"ids": at_most_once_ids, "name": dependencies.AT_MOST_ONCE})
+            owned, gathers = self._database.send([record, find_gathers])
             if gathers:
                 self._database.transaction(lambda run: save.mark_gathers(run, gathers))
         else:
-            [owned] = self._database.send([call], durable=False)
+            [owned] = self._database.send([record], durable=False)
         # `first` is the claim under which the job started. For a job that runs at most once, that may be an earlier claim.
         results = {(id, claim): StartResult.RECORDED if first == claim else StartResult.REPEATED for id, claim, first in owned}
         return [results.get((start.id, start.claim), StartResult.LOST) for start in starts]

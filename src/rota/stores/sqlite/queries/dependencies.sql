@@ -8,6 +8,8 @@
 -- - ended: the parent has finished.
 -- - counted: the link is no longer included in the job's `waits`, the number of links that the job waits for.
 -- - abandoned: the job was cancelled, and the parent, which one of its steps enqueued, must be cancelled too.
+--
+-- `Store.promote` settles the links that are new, ended or abandoned. A halted job is a failed job that holds up its sequence.
 
 -- name: await_unlocked
 -- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
@@ -55,10 +57,10 @@ json_extract(value, '$[6]')
 
 -- name: put_links
 -- Store links, each in the stage that its parent's state calls for. `h` is the parent, if it has finished.
--- - A link is open if its parent is unfinished and awaited, or is a predecessor that has halted the sequence.
--- - If `:count` is true, a link is counted at once if its parent has finished and does not cancel the job. A link to a
---   predecessor is never counted at once.
--- - Any other link has ended. If the parent is gone, an existing link keeps the outcome that it had.
+-- - open: the parent is unfinished and awaited, or it is a halted predecessor.
+-- - counted: `:count` is true, the parent has finished, and the parent is not a predecessor. If the link is strict, the parent
+--   must also have succeeded, because any other outcome cancels the job.
+-- - ended: any other link. If the parent is gone, an existing link keeps the outcome that it had.
 -- `where true` keeps SQLite from parsing `on conflict` as the condition of a join.
 insert into rota_links (job, name, n, parent, is_strict, output, stage, outcome, reason, result)
 select {link_entry.job}, {link_entry.name}, {link_entry.n}, {link_entry.parent},
@@ -79,7 +81,7 @@ set parent = excluded.parent, stage = excluded.stage,
     result = case when excluded.stage = 'ended' and excluded.outcome is null then result else excluded.result end
 
 -- name: lock_pending_links
--- The links that `promote` has to settle, each with its rowid, which `set_stage` takes.
+-- The links that `Store.promote` has to settle, each with its rowid, which `set_stage` takes.
 select json_group_array(json_array(rowid, job, name, n, parent, is_strict, output, stage, outcome, reason)) as packed
 from (select rowid, * from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit :limit)
 
@@ -121,7 +123,8 @@ from json_each(:entries) as place
 where rota_jobs.id = place.key
 
 -- name: keep_dropped_outcomes
--- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
+-- Of the jobs that `drop` is about to delete, keep the outcomes of those that have followers. `entries` has an `End` by job id.
+-- A job that succeeded without a result may have no entry, so the state defaults to 'succeeded'.
 -- The JSON path `$."ID"[i]` reads field i of the entry of the job with that id.
 insert into rota_links ({kept_outcome_columns})
 select {constant_values},
@@ -134,9 +137,9 @@ where (select true from rota_links where parent = e.key and n > 0 limit 1)
 {replace_kept}
 
 -- name: end_dropped_links
--- Copy the outcomes of the jobs that `drop` has just deleted to the links that wait for them. `entries` has an `End` by job id,
--- except for jobs that succeeded without a result. The unary plus keeps SQLite from searching by stage.
--- The `exists` skips the work if no link at all is waiting for `promote`.
+-- Copy the outcomes of the jobs that `drop` has just deleted to the links that wait for them. `entries` is the same as for
+-- `keep_dropped_outcomes`. The unary plus keeps SQLite from searching by stage. The `exists` skips the work if no link at all
+-- is waiting for `Store.promote`.
 update rota_links
 set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[{end.state}]'), 'succeeded'),
     reason = case when json_extract(:entries, '$."' || parent || '"[{end.state}]') <> 'succeeded'

@@ -1,4 +1,4 @@
--- The named queries that are specific to SQLite.
+-- SQLite's main queries for jobs, and the conventions that all of SQLite's query files follow.
 --
 -- A query may have several statements. They run in order with the same parameters, and the first that has result columns
 -- gives the result. A column named `packed` holds all rows as one JSON array. Fetching the rows one by one would release and
@@ -83,9 +83,9 @@ where exists (select 1 from rota_jobs where queue = q.value and state = 'queued'
 limit 1
 
 -- name: outlook
--- One row with everything that an idle worker acts on: the first queue that has queued jobs, whether `promote` has links to
--- settle, when the next scheduled job is due, when the next waiting job expires, the pauses, and the next run of a stored
--- schedule.
+-- One row with everything that an idle worker acts on: the alphabetically first queue that has queued jobs, whether
+-- `Store.promote` has links to settle, when the next scheduled job is due, when the next waiting job expires, the pauses, and
+-- the next run of a stored schedule.
 select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
        (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
        (select min(due) from rota_jobs where state = 'scheduled'),
@@ -136,8 +136,9 @@ select json_group_array(rowid)
 from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
 
 -- fragment: claimed.args
--- `claimed_columns` are the fields of `Claimed`, read just before the job is claimed. The `claimed.*` fragments give the values
--- that differ from the stored columns. Large arguments are null here, and `large_args` reads them.
+-- A job's arguments, or null if they are large. `large_args` reads the large ones.
+-- This fragment and the other `claimed.*` fragments are parts of `claimed_columns`, which lists the fields of `Claimed`. The
+-- fields are read just before the job is claimed. A field has a fragment if its value differs from the stored column.
 case when length(args) < :max_inline then args end
 
 -- fragment: claimed.claim
@@ -176,9 +177,11 @@ json_each(:ends) as e cross join rota_jobs as j
 j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[{end.claim}]')
 
 -- name: succeed
--- Move succeeded jobs to `rota_history`, if their claim is current. The first statement copies the jobs, and the other two have
--- to find the copies. They search only the last rows of `rota_history`, as many rows as there are ids. The copied jobs are the
--- only jobs that are in both tables.
+-- Move succeeded jobs to `rota_history`, if their claim is current. The first statement copies the jobs, the second returns
+-- their ids, and the third deletes the originals.
+-- The copies are among the last rows of `rota_history`, so the last two statements search only as many rows as there are ids.
+-- If some claim was not current, that range also includes older rows. Those do not match, because only a job that was just
+-- copied is in both tables.
 insert into rota_history ({history_columns})
 select {copied_values},
        'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
@@ -197,8 +200,8 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- Delete finished jobs that are not to be kept, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
 from {ends_and_jobs} where {is_current_claim};
--- End the new links to these jobs. The `exists` skips the work if no link at all is waiting for `promote`. The unary plus keeps
--- SQLite from searching by stage.
+-- End the new links to these jobs. The `exists` skips the work if no link at all is waiting for `Store.promote`. The unary plus
+-- keeps SQLite from searching by stage.
 update rota_links
 set stage = 'ended', outcome = null
 where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
@@ -222,7 +225,8 @@ json_extract(e.value, '$[{end.trace}]'),
 json_extract(e.value, '$[{end.cause}]')
 
 -- name: fail
--- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
+-- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current. A job that is not to be
+-- kept (`is_kept`) is left for `drop` to delete.
 select json_group_array(json_array(j.id)) as packed
 from {ends_and_jobs} where {is_current_claim} and {is_kept};
 insert into rota_attempts (job, {attempt_columns})
@@ -244,7 +248,8 @@ delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where 
 -- cancelled instead.
 select json_group_array(json_array(j.id)) as packed
 from {ends_and_jobs} where {is_current_claim};
--- Record the attempts, and forget the snoozes and releases before each job's last `kept_attempts` runs.
+-- Record the attempts. A job keeps the records of its last `kept_attempts` claims. Among its older records, delete those of
+-- snoozes and releases.
 insert into rota_attempts (job, {attempt_columns})
 select j.id, {ended_attempt_values}
 from {ends_and_jobs} where {is_current_claim};
@@ -266,8 +271,9 @@ from {ends_and_jobs} where {is_current_claim} and j.cancelling;
 delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and j.cancelling);
 -- Requeue the other jobs. The first of these cases that applies decides:
 -- - A job that listens for signals, and was woken while it ran, is queued and due now.
--- - A parked job that listens, or has links to wait for (`waits`), is scheduled for `:never`, a time in the year 9999.
--- - Any other job is due after its wait. Without a wait, it keeps its due time.
+-- - A parked job waits for its children or for a signal, not for a time. If it listens, or still has links to wait for
+--   (`waits > 0`), it is scheduled for `:never`, a time in the year 9999.
+-- - Any other job is due after the delay `requeued.wait`. If that is null, the job keeps its due time.
 update rota_jobs
 set state = case when woken and requeued.listens then 'queued'
                  when requeued.wait > 0 or (requeued.parked and (waits > 0 or requeued.listens)) then 'scheduled'
@@ -335,8 +341,9 @@ delete from rota_history where id in :ids and id in (select id from rota_jobs)
 state || ''
 
 -- fragment: is_recent
--- Whether a job was enqueued within the last `span`. The first condition lets the index of ids find these jobs: it builds the
--- lowest UUIDv7 of five seconds before the period, which allows for clock skew. Such an id begins with 48 bits of milliseconds.
+-- Whether a job was enqueued within the last `span`. The first condition only lets SQLite use the index of ids. An id is a
+-- UUIDv7, which begins with its creation time as 48 bits of milliseconds. `printf` builds the lowest id that could have been
+-- created five seconds before the period began. The five seconds allow for clock skew.
 id > printf('%08x-%04x-7000-8000-000000000000', ((:now - :span) / 1000 - 5000) >> 16, ((:now - :span) / 1000 - 5000) & 65535)
 and created_at > :now - :span
 

@@ -9,8 +9,8 @@ order by j.id
 limit :limit
 
 -- name: throughput
--- How many jobs recently finished or were enqueued, by queue, worker and final state. Ids begin with their creation time in
--- milliseconds.
+-- How many jobs recently finished, by queue, worker and final state. Further rows, whose worker and state are null, give how
+-- many jobs were recently enqueued in each queue. `is_recent` finds those jobs by the creation time in their ids.
 select queue, worker, state, count(*)
 from rota_history
 where {final_state} in ('succeeded', 'failed', 'cancelled') and finished_at > :now - :span
@@ -33,6 +33,7 @@ glob
 (instr(args, '\u') or instr(context, '\u'))
 
 -- fragment: scan_summary
+-- The number of jobs that a scan examined, their lowest and highest id, and the ids of the jobs that match.
 count(*), min(id), max(id), group_concat(id) filter (where matches)
 
 -- fragment: job_text

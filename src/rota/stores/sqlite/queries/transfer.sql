@@ -30,14 +30,15 @@ select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(va
 from json_each(:jobs)
 
 -- name: load_partitions
--- Merge imported limit state, and return how many partitions changed: [name, key, started_at, keep_until, closed_until, used].
+-- Merge imported limit state: [name, key, started_at, keep_until, closed_until, used]. Return how many partitions changed.
 insert into rota_rooms (name, key, started_at, keep_until, closed_until, used)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]')
 from json_each(:partitions)
 where true
 on conflict (name, key) do update
--- Keep the later of each two times. `max` is null if either argument is, so each argument falls back on the other.
+-- Keep the later of each two times, and the `used` that belongs to the later start. `max` is null if either argument is, so
+-- each argument falls back on the other.
 set used = case when excluded.started_at > coalesce(started_at, -1) then excluded.used else used end,
     started_at = max(coalesce(started_at, excluded.started_at), coalesce(excluded.started_at, started_at)),
     keep_until = max(coalesce(keep_until, excluded.keep_until), coalesce(excluded.keep_until, keep_until)),

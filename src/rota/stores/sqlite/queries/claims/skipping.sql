@@ -56,7 +56,7 @@ exists (select 1 from rota_jobs where state = 'queued' and worker is null limit 
 select {has_task_index}, {has_long_backlog}
 
 -- name: create_task_index
--- Index the queued jobs by task. Every job would pay for a permanent index, so pruning drops it once the backlog is gone.
+-- Index the queued jobs by task. Maintaining the index costs time for every job, so pruning drops it once the backlog is gone.
 create index if not exists rota_jobs_ready_by_task on rota_jobs (queue, task, priority desc, due, id) where {in_task_index}
 
 -- name: drop_task_index
@@ -64,8 +64,8 @@ create index if not exists rota_jobs_ready_by_task on rota_jobs (queue, task, pr
 drop index if exists rota_jobs_ready_by_task
 
 -- name: first_by_task
--- Like `first_skipping`, using the index by task. It reads one job of each skipped task. `lane` lists each queue's tasks that
--- have queued jobs, by seeking the next larger task name until there is none.
+-- Like `first_skipping`, using the index by task. It reads only one job of each skipped task. `lane` lists each queue's tasks
+-- that have queued jobs, by seeking the next larger task name until there is none.
 with recursive lane (queue, task) as (
     select q.value, (select min(task) from rota_jobs where queue = q.value and {in_task_index}) from json_each(:queues) as q
     union all

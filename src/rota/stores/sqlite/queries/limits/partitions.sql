@@ -5,14 +5,18 @@
 -- - `closed_until` is the end of a cooldown.
 -- - `opens_at` is when the partition gains capacity just because time passes.
 -- - `look_at` is when a claim is to recheck the partition's held jobs. It is null if the partition holds none.
+-- - `used` is how many units of a rate limit were in use right after the last start. Null means one unit.
+-- - `wanted` is the cost, in units, of a job that the rate limit holds.
 --
 -- A row of `rota_places` has the permits that jobs took together in one partition. `jobs` has each job's claim number by id,
--- and `taken` is the number of those jobs. A permit counts only while its job runs under that claim.
+-- and `taken` is the number of those jobs. A permit counts only while its job runs under that claim. `adopted` is true if the
+-- permits were added for jobs that were already running.
 --
 -- In an insert, `where true` keeps SQLite from parsing the following `on conflict` as the condition of a join.
 
 -- name: candidates
--- The jobs with these row ids as they will be once claimed, and the partition that last held each.
+-- The jobs with these row ids, each with the partition that last held it. This claims nothing, but returns the values that a
+-- claim would return.
 select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as packed
 from rota_jobs
 where rowid in :rowids
@@ -44,9 +48,11 @@ json_extract(o.value, '$[1]')
 json_extract(o.value, '$[2]')
 
 -- name: partition_usage
--- The state of these partitions: [name, key, threshold]. `taken` counts all stored permits, including the permits of jobs that
--- have ended. If `taken` exceeds the threshold, the query also counts the running jobs, and returns the ids of the permit rows
--- that have no running job. `part` has a row for each partition, and `recorded` has a row for each permit row that is examined.
+-- The state of these partitions, each given as [name, key, threshold].
+-- `part` has a row for each partition. Its `taken` is the sum over the partition's permit rows, so it includes the permits of
+-- jobs that have ended. Only if that sum exceeds the threshold does `recorded` examine each permit row. The query then also
+-- returns the number of running jobs, and the ids of the permit rows that have no running job.
+-- The `count` of `permit_job` counts the running jobs, because that subquery is null for any other job.
 with part as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
            {asked_partition.threshold} as threshold,
@@ -137,8 +143,8 @@ set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesc
 
 -- name: release_held
 -- Requeue the first `:many` held jobs in each queue of these partitions, and return each job's queue and task. A partition is
--- given as [name, key]. The tasks in `:skip` are left out. If `:worker` is not null, the tasks that this worker does not know
--- are left out too.
+-- given as [name, key]. `:skip` is a list of tasks whose jobs stay held. If `:worker` is not null, the jobs of the tasks that
+-- this worker does not know stay held too.
 with recursive hop (name, key, queue) as ({held_queues})
 update rota_jobs
 set state = 'queued'
@@ -177,8 +183,9 @@ json_extract(e.value, '$[4]')
 json_extract(e.value, '$[5]')
 
 -- name: charge
--- Add to the units in use of locked partitions, and mark them for a recheck: [name, key, units, span, job, claim]. A charge that
--- names a job applies only if that claim is current.
+-- Charge extra units to locked partitions of rate limits, and mark those that hold jobs for a recheck. An entry is [name, key,
+-- units, span, job, claim]. `units` is added to `used`, and is negative for a refund. `span` is how much longer the partition
+-- must be kept. An entry that names a job applies only if that claim is current.
 update rota_rooms
 set used = max(0, coalesce(used, 1) + charge.units), keep_until = keep_until + charge.span, look_at = min(look_at, :now)
 from (

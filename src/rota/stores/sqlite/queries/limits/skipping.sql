@@ -1,4 +1,5 @@
--- SQLite's queries for held jobs that pass over the tasks in `skip`, as `claims/skipping.sql` does for queued ones.
+-- SQLite's queries for held jobs that pass over the tasks in `skip`, as `claims/skipping.sql` does for queued ones. Here
+-- `skip` is a plain list of task names.
 
 -- fragment: is_not_skipped
 (:skip = '[]' or task not in (select value from json_each(:skip)))
@@ -37,6 +38,7 @@ held_limit = lane.name and held_key = lane.key and queue = lane.queue and {in_he
 
 -- fragment: held_lanes
 -- The recursive query of `lane (name, key, queue, task)`: the tasks that have held jobs in each partition and queue of `hop`.
+-- The queries below define `hop` with `held_queues`.
 select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes}) from hop as lane
 union all
 select name, key, queue, (select min(task) from rota_jobs where {in_held_lanes} and task > lane.task)
