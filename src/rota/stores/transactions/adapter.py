@@ -1,4 +1,8 @@
-"""The connection adapter protocols, and helpers that run store steps on a caller's connection."""
+"""The connection adapter protocols, and helpers that run a store's queries on a caller's connection.
+
+In this package, "steps" are not the steps of a task. They are a `Steps` generator, which yields a store's queries and receives
+the rows of each query.
+"""
 
 from __future__ import annotations
 
@@ -22,9 +26,11 @@ class Activity(Enum):
     """What a caller's connection has yet to commit."""
 
     NONE = auto()
+    """Nothing."""
     OPEN = auto()
     """A transaction, which may have only read."""
     WRITTEN = auto()
+    """A transaction that is known to have writes."""
 
 
 @runtime_checkable
@@ -38,7 +44,10 @@ class ConnectionAdapter(Protocol):
     """A description of the connection, for messages."""
 
     native: Any
-    """The underlying connection, which identifies the connection lock. The caller's object may be a per-thread proxy."""
+    """The underlying connection, which is the key for `connection_lock`.
+
+    It may differ from the object that the caller passed, which can be a per-thread proxy.
+    """
 
     @property
     def system(self) -> str:
@@ -46,7 +55,7 @@ class ConnectionAdapter(Protocol):
         ...
 
     def activity(self) -> Activity:
-        """Return whether a transaction is open, without opening one."""
+        """Return what the connection has yet to commit, without opening a transaction."""
         ...
 
     def check(self, dialect: Dialect) -> None:
@@ -56,15 +65,16 @@ class ConnectionAdapter(Protocol):
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
         """Run the steps in the caller's transaction.
 
-        If no transaction is open, the steps begin one, as the caller's own statements would. In autocommit mode the steps run
-        in one transaction, which is then committed.
+        If no transaction is open, this method begins one, as the caller's own statements would. The caller commits that
+        transaction, except in autocommit mode, where this method commits it after the last query.
         """
         ...
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         """Return the record of the transaction that `run` has just written in, or `None`.
 
-        `None` means that no transaction is open, or that Rota cannot observe the transaction.
+        `None` means that no transaction is open, or that Rota cannot observe the transaction. `in_test` is true if a test
+        observes the app's enqueues. Only the sqlite3 adapter depends on it.
         """
         ...
 
@@ -94,14 +104,20 @@ class AsyncConnectionAdapter(Protocol):
 
 
 class TwoWayAdapter:
-    """The connection of an `@app.transaction`, which is its own adapter for both sync and async calls."""
+    """The base class for the connection of an `@app.transaction`.
+
+    Such a connection needs no separate adapter: it acts as one itself, for both sync and async calls.
+    """
 
     name: str
     native: Any
 
 
 class Deferring(TwoWayAdapter):
-    """Represents a transaction that no store can write in. Calls fall back to `after_commit`, and so may block."""
+    """Represents a transaction that no store can write in. A write, such as an enqueue, is deferred with `after_commit`.
+
+    Deferring has no async variant and may block, so an async call runs its blocking variant in a thread.
+    """
 
     @property
     def system(self) -> str:
@@ -144,7 +160,10 @@ class Watch:
         return self.transaction is not None and self.transaction.is_discarded
 
     def is_left_open(self) -> bool:
-        """Return whether the connection is still in the transaction. A pool may have given the connection to another thread."""
+        """Return whether the connection is still in the observed transaction.
+
+        An open transaction is no proof by itself, because a pool may have given the connection to another thread.
+        """
         return self.transaction is not None and self.transaction.is_open() and not self.transaction.ended
 
     def savepoint(self) -> Callable[[], bool]:
@@ -163,7 +182,10 @@ class Watch:
         return lambda: False
 
     def driver_connection(self) -> object | None:
-        """Return the connection that `abort` drops, unless a library such as SQLAlchemy would reconnect."""
+        """Return the driver's connection that `abort` would drop.
+
+        Return `None` if there is none, or if a library such as SQLAlchemy manages the connection and would reconnect.
+        """
         return None
 
     def guard_cancel(self, undo: ExitStack) -> None:
@@ -182,9 +204,10 @@ class Watch:
 
 
 def execute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:
-    """Execute the statements that the steps yield and return their result. Errors are thrown into the generator.
+    """Run the queries that the steps yield, and return the steps' result. Errors are thrown into the generator.
 
-    Each call is a query's name and its parameters. The loop ends when the steps raise `StopIteration` with their result.
+    The steps yield each query as a `Call`: the query's name and its parameters. The dialect turns one query into one or more
+    statements. The loop ends when the steps raise `StopIteration` with their result.
     """
     try:
         call = next(steps)

@@ -32,8 +32,8 @@ class AiosqliteConnection:
 
     async def acheck(self, dialect: Dialect) -> None:
         try:
-            await self.aactivity()
-        except ValueError as error:  # aiosqlite's error for a closed connection
+            await self.aactivity()  # called only to detect a closed connection, for which aiosqlite raises `ValueError`
+        except ValueError as error:
             raise dialect.meaning(sqlite3.ProgrammingError(error)) from error
         await self._execute(dialect.check(None), dialect)
 
@@ -48,8 +48,8 @@ class AiosqliteConnection:
         return follow(self.native, _Closing, lambda connection: connection.in_transaction)
 
     async def abegin(self) -> Watch | None:
-        begin, commits = await _begin_statement(self.native)
-        if commits:
+        begin, must_commit = await _begin_statement(self.native)
+        if must_commit:
             return None
         if begin is not None:
             await _begin(self.native, begin)
@@ -77,14 +77,14 @@ class _Closing(AsyncClosing):
 @asynccontextmanager
 async def _in_transaction(connection: aiosqlite.Connection) -> AsyncIterator[None]:
     """Join the caller's transaction, or begin one according to the connection's settings, as the sqlite3 adapter does."""
-    begin, commits = await _begin_statement(connection)
+    begin, must_commit = await _begin_statement(connection)
     if begin is None:
         yield
         return
     await _begin(connection, begin)
     try:
         yield
-        if commits:
+        if must_commit:
             await connection.execute("commit")
     except BaseException:
         if connection.in_transaction:  # the transaction contains none of the caller's work
@@ -94,7 +94,8 @@ async def _in_transaction(connection: aiosqlite.Connection) -> AsyncIterator[Non
 
 
 async def _begin_statement(connection: aiosqlite.Connection) -> tuple[str | None, bool]:
-    # In a transaction the mode does not matter, and reading it would take a call to the connection's thread.
+    # Inside a transaction `begin_statement` ignores the mode, so any value will do. Reading the real mode would take a call to
+    # the connection's thread.
     mode = LEGACY_CONTROL if connection.in_transaction else await _autocommit_mode(connection)
     return begin_statement(connection, mode)
 
@@ -116,6 +117,6 @@ async def _autocommit_mode(connection: aiosqlite.Connection) -> int:
     require_autocommit_access(connection, "_execute", "_conn")
     try:
         mode: int = await connection._execute(lambda: connection._conn.autocommit)  # type: ignore[attr-defined,no-untyped-call]
-    except AttributeError:
+    except AttributeError:  # before Python 3.12, sqlite3 has no `autocommit`
         return LEGACY_CONTROL
     return mode

@@ -36,7 +36,8 @@ class AsyncpgConnection:
         return Activity.OPEN if self.native.is_in_transaction() else Activity.NONE
 
     async def acheck(self, dialect: Dialect) -> None:
-        if check := if_needed(dialect.check(cache_key(_unpooled(self.native) or self.native))):
+        connection = _unpooled(self.native) or self.native
+        if check := if_needed(dialect.check(cache_key(connection))):
             await self.arun(check, dialect)
 
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -49,8 +50,8 @@ class AsyncpgConnection:
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         """Return the record of the open transaction, if there is one.
 
-        `close` need not be observed: asyncpg commits each statement, and its `transaction()` block always commits or rolls
-        back.
+        `close` need not be observed. A `transaction()` block always commits or rolls back, and outside a transaction asyncpg
+        commits each statement.
         """
         if not self.native.is_in_transaction() or (connection := _unpooled(self.native)) is None:
             return None

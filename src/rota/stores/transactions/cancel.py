@@ -43,7 +43,10 @@ def cancel_query(connection: Any) -> bool:
 
 
 def guard_cancel(connection: Any, undo: ExitStack) -> None:
-    """Replace `cancel()` until `undo` closes. Before libpq 17, async psycopg calls `cancel()` if its task is cancelled."""
+    """Replace the `cancel()` of an async psycopg connection with `cancel_query`, until `undo` closes.
+
+    This is needed only before libpq 17, where async psycopg calls the blocking `cancel()` if its asyncio task is cancelled.
+    """
     psycopg = sys.modules.get("psycopg")
     is_async_psycopg = isinstance(connection, getattr(psycopg, "AsyncConnection", ()))  # false if psycopg is not imported
     if is_async_psycopg and not _can_poll(psycopg):
@@ -78,6 +81,7 @@ def dropped_if_late(connection: Any) -> Iterator[None]:
 
 
 def _can_poll(psycopg: Any) -> bool:
+    """Return whether psycopg has the non-blocking cancel of libpq 17, which `_cancel_by_polling` needs."""
     return hasattr(psycopg, "capabilities") and psycopg.capabilities.has_cancel_safe()
 
 

@@ -16,7 +16,11 @@ from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forge
 
 
 def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> Uncommitted | None:
-    """Return the record of the connection's transaction, or `None` if it has none."""
+    """Return the record of the connection's transaction, or `None` if the connection has no transaction.
+
+    The connection gets the methods of `overrides`, a subclass of `Closing` or `AsyncClosing`. `is_open` returns whether a
+    connection is in a transaction.
+    """
     if not is_open(connection):
         return None
     if (transaction := open_transactions.get(connection)) is None:
@@ -33,7 +37,8 @@ def _at_risk(connection: object, cause: object) -> Iterator[Uncommitted | None]:
         return
     is_open = transaction.is_open()
     try:
-        yield transaction if is_open and any(call.is_accident(cause) for call in transaction.calls) else None
+        is_at_risk = is_open and any(write.is_accident(cause) for write in transaction.calls)
+        yield transaction if is_at_risk else None
     finally:
         transaction.end(discarded=is_open)
 
@@ -59,11 +64,11 @@ class Closing:
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
-                    before = adapter.run(transaction.visible_steps(), dialect)
+                    visible_before = adapter.run(transaction.visible_steps(), dialect)
                     original(self).rollback()
-                    after = adapter.run(transaction.visible_steps(), dialect)
+                    visible_after = adapter.run(transaction.visible_steps(), dialect)
                     original(self).rollback()  # the second read has begun a transaction
-                    transaction.report_among(before - after, cause)
+                    transaction.report_among(visible_before - visible_after, cause)
         finally:
             original(self).close()
 
@@ -88,10 +93,10 @@ class AsyncClosing:
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
-                    before = await adapter.arun(transaction.visible_steps(), dialect)
+                    visible_before = await adapter.arun(transaction.visible_steps(), dialect)
                     await original(self).rollback()
-                    after = await adapter.arun(transaction.visible_steps(), dialect)
+                    visible_after = await adapter.arun(transaction.visible_steps(), dialect)
                     await original(self).rollback()  # the second read has begun a transaction
-                    transaction.report_among(before - after, cause)
+                    transaction.report_among(visible_before - visible_after, cause)
         finally:
             await original(self).close()

@@ -1,4 +1,7 @@
-"""The connection of an `@app.transaction`, through which sync and async callers in any thread send jobs and messages."""
+"""The connection of a declared transaction, which is one that a function declares with `@app.transaction`.
+
+Sync and async callers in any thread send jobs and messages through this connection.
+"""
 
 from __future__ import annotations
 
@@ -45,13 +48,15 @@ class DeclaredConnection(TwoWayAdapter):
         return watch
 
     async def join(self, store: Store) -> bool:
-        """Return whether the store is in this connection's database.
+        """Return whether the store can write in this transaction.
 
-        On SQLite this also takes the write lock, which the transaction needs in order to record the work as done.
+        The store must support that, and must be in this connection's database. On SQLite this method also takes the write lock,
+        which the transaction needs in order to record its job or step as done.
         """
         if not (implements(store, "prepare_steps") and implements(store, "finish_after")):
             return False
         try:
+            # Each branch raises if the store is in another database.
             if self.system == "sqlite":
                 await self.execute(store, lock_steps())
             elif self.blocking:
@@ -129,7 +134,10 @@ class DeclaredConnection(TwoWayAdapter):
             return await call
 
     async def _acall(self, method: str, *args: object, **options: object) -> Any:
-        """Call a method of the adapter from a coroutine. The caller holds the connection's async lock."""
+        """Call a method of the adapter from a coroutine.
+
+        The caller must hold the connection's async lock. For a synchronous connection, `_call` takes the thread lock too.
+        """
         if self.blocking:
             return self._call(method, *args, **options)
         self._check_open()
@@ -157,15 +165,18 @@ class AfterCommit(Deferring):
         return [call for call, _ in self._calls]
 
     def drop_rolled_back(self) -> None:
-        """Drop the calls whose savepoint was rolled back.
+        """Drop the calls whose savepoint was rolled back, and mark the other calls as kept for good.
 
-        Call this before the commit. Afterwards, an error in Django's `on_commit` callbacks would hide which savepoints were
-        kept.
+        Call this before the commit. After the commit, an error in Django's `on_commit` callbacks would hide which savepoints
+        were kept.
         """
         with self._lock:
             self._calls = [(call, lambda: True) for call, is_kept in self._calls if is_kept()]
 
     def committed(self) -> list[Callable[[], object]]:
-        """Return the calls in order, except those whose savepoint was rolled back."""
+        """Return the calls to make after the commit, in order.
+
+        A call that was added after `drop_rolled_back` is left out if its savepoint was rolled back.
+        """
         with self._lock:
             return [call for call, is_kept in self._calls if is_kept()]

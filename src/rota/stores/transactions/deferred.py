@@ -25,7 +25,7 @@ T = TypeVar("T")
 
 
 class Deferred(ABC):
-    """An `on_commit` callback. It writes once, although a test can call it more often."""
+    """An `on_commit` callback. It writes only once, even if a test calls it again."""
 
     def __init__(self, store: Store) -> None:
         self.store = store
@@ -48,8 +48,9 @@ class DeferredInsert(Deferred):
         super().__init__(store)
         self.jobs = jobs
         self._earlier = pending_inserts(adapter) if any(job.after for job in jobs) else []
+        """The transaction's earlier inserts, which may store the parents of these jobs."""
         self.stored: dict[str, Inserted] = {}
-        """The result of the insert for each job's id. If a job's key was taken, the result names the key's holder."""
+        """The result of the insert for each job's id. If a job's unique key was taken, the result names the key's holder."""
         self._now = now
 
     def __call__(self) -> None:
@@ -77,27 +78,29 @@ class DeferredInsert(Deferred):
 
         If the cancellation is rolled back, the jobs still run, but start late.
         """
-        soon = machine_now() + _HOLD
+        earliest_start = machine_now() + _HOLD
         jobs = list(self.jobs)
         for at, job in enumerate(jobs):
-            if job.id in ids and (job.run_at or 0) < soon:
+            # A job without `run_at` starts after its `delay`, which is raised to at least `_HOLD` below.
+            if job.id in ids and (job.run_at or 0) < earliest_start:
+                # The `max_delay` of a debounced job must be at least its `delay`.
                 max_delay = max(job.max_delay, _HOLD) if job.max_delay else job.max_delay
                 jobs[at] = replace(job, run_at=None, delay=max(job.delay, _HOLD), max_delay=max_delay)
         self.jobs = jobs
 
     def _with_stored_parents(self, job: NewJob) -> NewJob:
-        """Return the job with each parent replaced by the job that holds the parent's key.
+        """Return the job with each parent's id replaced by the id under which that parent was stored.
 
-        A deferred enqueue returns a new id before it knows whether the key is taken. If the key was taken, no job has that id,
-        so the dependent job must wait for the key's holder instead.
+        The two ids differ if the parent's unique key was taken. A deferred enqueue returns a new id before it knows whether the
+        key is taken. If the key was taken, no job has the new id, so the follower must wait for the key's holder instead.
         """
         after = []
         args = job.args
         for dependency in job.after:
-            holder = _stored_id(self._earlier, dependency.parent)
-            after.append(replace(dependency, parent=holder))
+            stored_id = _stored_id(self._earlier, dependency.parent)
+            after.append(replace(dependency, parent=stored_id))
             if dependency.output:  # the arguments refer to the parent's result by its id
-                args = args.replace(dependency.parent, holder)
+                args = args.replace(dependency.parent, stored_id)
         return replace(job, after=tuple(after), args=args) if after else job
 
 
@@ -110,7 +113,11 @@ class DeferredCall(Deferred, Generic[T]):
 
     result: T | None = None
     is_void = False
-    """Whether to skip the call. The Django test sandbox sets this if the call was made and one of its jobs has finished."""
+    """Whether to skip the call.
+
+    The Django test sandbox repeats the deferred writes of `setUpTestData` for each test. It sets this flag to keep a call from
+    being repeated once one of the call's jobs has finished.
+    """
     ends_jobs = False
     """Whether the call cancels or deletes `jobs`."""
     envelope: Envelope | None = None
@@ -122,13 +129,14 @@ class DeferredCall(Deferred, Generic[T]):
         self._what = what
         self._call = call
         self._inserts = pending_inserts(adapter) if jobs else []
-        """The transaction's earlier inserts. If an insert finds a job's key taken, the call goes to the key's holder."""
+        """The transaction's earlier inserts. If an insert finds a job's unique key taken, the call goes to the key's holder."""
 
     def _write(self) -> None:
         ids = [_stored_id(self._inserts, id) for id in self.jobs]
         try:
             self.result = None if self.is_void else self._call(*ids)
-        except (JobNotFound, MoveRefused, PayloadTooLarge, ConfigError) as error:  # Django would skip the later callbacks
+        except (JobNotFound, MoveRefused, PayloadTooLarge, ConfigError) as error:
+            # Only log the error. If this callback raised, Django would skip the later callbacks.
             log.warning("the transaction committed, but its %s: %s", self._what, error)
 
 

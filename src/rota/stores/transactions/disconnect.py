@@ -3,6 +3,8 @@
 Rota cancels the running query and drops the connection. Two alternatives do not work. `pg_terminate_backend` needs the
 session's process id, which takes a statement to learn, and a pooler passes that process on to other clients. A plain rollback
 would leave the connection usable, so the other thread's later statements could commit.
+
+For a connection that must be kept, `roll_back` rolls back and then leaves the connection in a failed transaction.
 """
 
 from __future__ import annotations
@@ -42,9 +44,10 @@ def uses_libpq(value: object) -> bool:
 
 
 def disconnect(connection: Any, undo: ExitStack) -> bool:
-    """End the transaction, and return whether the driver has a way to do that. It blocks.
+    """End the transaction by dropping the connection, and return whether that is possible. This function blocks.
 
-    On SQLite this only interrupts the running statement. The caller must refuse later statements, which might autocommit.
+    It is possible only with psycopg and psycopg2. With sqlite3, this function interrupts the running statement and returns
+    `False`. The caller must then refuse later statements, which might autocommit.
     """
     if isinstance(connection, sqlite3.Connection):
         connection.interrupt()
@@ -53,6 +56,7 @@ def disconnect(connection: Any, undo: ExitStack) -> bool:
     if connection.closed:
         return True
     with socket_of(connection) as duplicate:
+        # Check again. If the other thread has just closed the connection, `duplicate` may belong to another socket.
         if connection.closed:
             return True
         undo.callback(_notice_disconnect, connection)
@@ -73,11 +77,13 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
     try:
         if uses_libpq(connection):
             _cancel(connection)
-            with dropped_if_late(connection):  # work that is inside `copy()` or `stream()` holds the driver's lock
+            # Limit the wait for the driver's lock, which the other thread holds while it is inside `copy()` or `stream()`.
+            with dropped_if_late(connection):
                 _call(connection.cursor().execute, _ROLL_BACK_AND_FAIL, loop)
         else:
             _call(_roll_back_asyncpg, connection, loop)
     except Exception as error:
+        # `_ROLL_BACK_AND_FAIL` raises even when it works.
         state = getattr(error, "sqlstate", None) or getattr(error, "pgcode", None)
         if state not in _ROLLED_BACK:
             raise
@@ -98,7 +104,8 @@ def wait_until_closed(connection: Any) -> bool:
 def enlarge_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStack) -> None:
     """Let the psycopg pool of a dropped connection open one more connection, until `undo` closes.
 
-    `putconn` would not do: the other thread returns the connection too, and the pool would replace it twice.
+    The extra connection stands in for the dropped one. Returning the dropped connection with `putconn` would not do: the other
+    thread returns the connection too, and the pool would replace it twice.
     """
     pool: Any = getattr(connection, "_pool", None)
     if not is_from(pool, "psycopg_pool") or not pool.max_size:
@@ -145,7 +152,10 @@ async def _aresize(pool: Any, change: int) -> None:
 
 
 async def _roll_back_asyncpg(connection: Any) -> None:
-    """Drop the connection if the server is silent, or if the job's own query does not end in time."""
+    """Run `_ROLL_BACK_AND_FAIL` as soon as the connection is free.
+
+    If the server is silent, or the job's own query does not end in time, drop the connection instead.
+    """
     from asyncio import sleep, timeout
 
     try:

@@ -60,9 +60,10 @@ class DjangoConnection:
         return str(self.native.vendor)
 
     def activity(self) -> Activity:
-        """Return what the connection has yet to commit. After `watching`, only the writes of the watched block count.
+        """Return what the connection has yet to commit.
 
-        SQLite is the exception: an earlier write holds the store's write lock, so the transaction still counts as open.
+        After `with watching()`, only the writes of that block count: if the block wrote nothing, the result is `NONE`. On
+        SQLite the result is `OPEN` instead, because a write from before the block would hold the store's write lock.
         """
         if not in_own_transaction(self.native):
             return Activity.NONE
@@ -75,24 +76,25 @@ class DjangoConnection:
 
     @contextmanager
     def watching(self) -> Iterator[None]:
-        """Note whether the block writes on this connection, or registers an `on_commit` callback."""
+        """Note for `activity` whether the block writes on this connection. Adding an `on_commit` callback counts as a write."""
 
         def watch(execute: Callable[..., object], sql: object, *rest: object) -> object:
             self._written = self._written or not _only_reads(str(sql))
             return execute(sql, *rest)
 
         self._written = False
-        callbacks = len(self.native.run_on_commit)
+        callbacks_before = len(self.native.run_on_commit)
         with self.native.execute_wrapper(watch):
             yield
-        self._written = self._written or len(self.native.run_on_commit) > callbacks
+        self._written = self._written or len(self.native.run_on_commit) > callbacks_before
 
     def check(self, dialect: Dialect) -> None:
         self.native.ensure_connection()
         if check := if_needed(dialect.check(cache_key(self.native.connection))):
-            # On Postgres the check needs a transaction to turn JIT off in; on SQLite one could take the write lock.
-            atomic = self.system == "postgresql" and self.native.get_autocommit()
-            with transaction.atomic(self.native.alias) if atomic else nullcontext():
+            # On Postgres the check turns JIT compilation off for its transaction, so it needs a transaction.
+            # On SQLite the check begins no transaction, because that could take the write lock.
+            needs_transaction = self.system == "postgresql" and self.native.get_autocommit()
+            with transaction.atomic(self.native.alias) if needs_transaction else nullcontext():
                 self._execute(check, dialect)
 
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -129,7 +131,8 @@ class DjangoConnection:
         elif self.system != "sqlite" or self.native.connection.in_transaction:
             yield
         else:
-            # sqlite3 begins no transaction for a savepoint, whose release would then commit.
+            # The steps may start with a savepoint, before which sqlite3 begins no transaction. Releasing that savepoint would
+            # then commit, so begin the transaction here.
             with self.native.cursor() as cursor:
                 cursor.execute(f"begin {self.native.settings_dict['OPTIONS'].get('transaction_mode') or ''}")
             try:
@@ -187,12 +190,15 @@ class _Watch(Watch):
         if not disconnect(raw, undo):
             return False
         if self._connection.settings_dict["OPTIONS"].get("pool") and wait_until_closed(raw):
-            self._connection.close()  # the pool opens a new connection, which the atomic block cannot take
+            # Let the pool replace the dropped connection. The interrupted code cannot get the replacement, because Django does
+            # not reconnect inside an atomic block.
+            self._connection.close()
         return True
 
     def close(self) -> None:
-        # Django's connections are per thread. If another thread began the block, the block's exit has acted on this thread's
-        # connection. The watched connection is then still in its transaction, so close it.
+        # Django's connections are per thread, and an atomic block exits on the connection of the current thread. If the block
+        # began in another thread, the exit has missed the watched connection. That connection is still in its transaction, so
+        # close it.
         if self._thread is not threading.current_thread():
             self._connection.close()
         self._connection.dec_thread_sharing()

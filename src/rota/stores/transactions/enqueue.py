@@ -35,7 +35,9 @@ def insert(
     now: Callable[[], Micros | None],
     observer: Observer | None = None,
 ) -> list[Inserted]:
-    """Insert jobs in the caller's transaction, all or none. `store` is called only after the connection is validated.
+    """Insert jobs in the caller's transaction, all or none.
+
+    `store` is a function that opens the store and returns it. It is called only after the connection is validated.
 
     If a Django connection is to another database than the store's, the jobs are inserted after the commit. The result then does
     not show whether a unique key was taken.
@@ -53,7 +55,7 @@ def insert(
             raise
     deferred = DeferredInsert(list(jobs), opened, adapter, now)
     after_commit(deferred)
-    # Django's `TestCase` never commits. There, asking for the store again inserts the deferred jobs.
+    # Django's `TestCase` never commits, so Rota's test sandbox makes the deferred writes whenever the store is requested.
     store()
     return [deferred.stored.get(job.id) or Inserted(job.id) for job in deferred.jobs]
 
@@ -106,7 +108,7 @@ def remember(
     if transaction is None or first is None:
         return
     by_task: dict[str, list[str]] = {}
-    # The insert has consumed an iterator, so its first job stands for all.
+    # If `jobs` is an iterator, the insert has consumed it, so the first job stands for all.
     known_jobs = jobs if isinstance(jobs, list) else repeat(first)
     for job, result in zip(known_jobs, inserted, strict=False):
         if not result.existed:
@@ -116,7 +118,7 @@ def remember(
 
 
 def declared_steps(store: Store, name: str) -> Steps[list[TaskRow] | None]:
-    """Yield the queries that read a task's stored defaults on the caller's connection.
+    """Yield the queries that read the stored defaults of the task `name` on the caller's connection.
 
     Return a list with one row or none, or `None` if the connection may not read the defaults.
     """

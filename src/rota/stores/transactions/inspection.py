@@ -33,8 +33,8 @@ def is_aborted(error: BaseException) -> bool:
 async def activity_of(value: object, *, blocking: bool) -> Activity | None:
     """Return what a commit would write, or `None` if that is unknown.
 
-    On Postgres the server is asked, so the result is `WRITTEN` or `NONE`, and never `OPEN`. Raises `Aborted` if the transaction
-    has failed. If `blocking`, the coroutine never suspends.
+    The result is never `OPEN` on Postgres, because the server reports whether the transaction has written. Raises `Aborted` if
+    the transaction has failed. If `blocking`, the coroutine never suspends, so the result for an async connection is `None`.
     """
     return await _inspect(value, _HAS_WRITTEN, blocking)
 
@@ -45,6 +45,10 @@ async def check_not_aborted(value: object, *, blocking: bool) -> None:
 
 
 async def _inspect(value: object, query: str, blocking: bool) -> Activity | None:
+    """Return the connection's activity, or `None` if it is unknown. Raise `Aborted` if the transaction has failed.
+
+    `query` runs only in an open Postgres transaction. If the query returns a row, the transaction counts as `WRITTEN`.
+    """
     try:
         adapter = adapter_for(value)
         session = session_of(adapter.native)
@@ -54,19 +58,19 @@ async def _inspect(value: object, query: str, blocking: bool) -> Activity | None
             activity = adapter.activity()
             if activity is Activity.NONE or adapter.system != "postgresql":
                 return activity
-            has_written = _has_row(adapter.native, query)
+            found_row = _has_row(adapter.native, query)
         elif blocking:
             return None
         else:
             activity = await adapter.aactivity()
             if activity is Activity.NONE or adapter.system != "postgresql":
                 return activity
-            has_written = await _ahas_row(adapter.native, query)
+            found_row = await _ahas_row(adapter.native, query)
     except Exception as error:  # noqa: BLE001  # no connection, a broken one, or one that another branch is using
         if is_aborted(error):
             raise Aborted from None
         return None
-    return Activity.WRITTEN if has_written or activity is Activity.WRITTEN else Activity.NONE
+    return Activity.WRITTEN if found_row or activity is Activity.WRITTEN else Activity.NONE
 
 
 async def set_marker(adapter: Any) -> bool:
@@ -81,9 +85,9 @@ async def set_marker(adapter: Any) -> bool:
 
 
 async def release_marker(adapter: Any) -> bool:
-    """Return whether the transaction is still the one in which `set_marker` set its savepoint."""
+    """Release the savepoint of `set_marker`, and return whether the transaction is still the one in which it was set."""
     native = adapter.native
-    # The release would also end a later SQLAlchemy savepoint, without SQLAlchemy's knowledge.
+    # Skip the check while a SQLAlchemy savepoint is open. The release would end that savepoint without SQLAlchemy's knowledge.
     if hasattr(native, "in_nested_transaction") and native.in_nested_transaction():
         return True
     try:
@@ -94,6 +98,7 @@ async def release_marker(adapter: Any) -> bool:
 
 
 async def _execute(adapter: Any, statement: str) -> None:
+    """Run a statement on the adapter's sync or async connection, and ignore the result."""
     if hasattr(adapter, "arun"):  # `isinstance` with a protocol would cost more than the statement
         await _ahas_row(adapter.native, statement)
     else:

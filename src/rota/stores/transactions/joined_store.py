@@ -39,9 +39,10 @@ class CannotJoin(Exception):
 def store_for_changes(
     store: Store, connection: object, loop: asyncio.AbstractEventLoop | None, cancel_running: Callable[[list[str]], None]
 ) -> Store:
-    """Return the store inside the connection's transaction, or the store itself if the connection commits each statement.
+    """Return a view of `store` that changes jobs inside the connection's transaction. This function blocks.
 
-    This function blocks. On Postgres, the returned store calls `cancel_running` with the ids of the running jobs to cancel.
+    If the connection commits each statement, return `store` itself. On Postgres the view does not change running jobs. To
+    cancel running jobs, the view calls `cancel_running` with their ids.
 
     Raises `WrongDatabase` or `NotSupported` if the store is not in the connection's database. Raises `CannotJoin` if the
     connection cannot be used for another reason.
@@ -79,7 +80,9 @@ class JoinedStore(SqlStore):
 
     @contextmanager
     def around_job(self, is_open: Callable[[], bool]) -> Iterator[None]:
-        """Keep a job's database error from breaking the transaction, as it would on Postgres.
+        """Keep the transaction usable after a job's database error. On Postgres, such an error fails the whole transaction.
+
+        `is_open` returns whether the transaction is still open.
 
         The query `mark` sets a savepoint before the job, and `back_to_mark` rolls back to it. The savepoint is never released,
         because the release would also end any later savepoint that the job's session still uses.
@@ -88,7 +91,7 @@ class JoinedStore(SqlStore):
         if database.kind != "postgres":
             yield
             return
-        before = database.savepoint()
+        savepoint_before_job = database.savepoint()
         database.read("mark", {})
         yield
         try:
@@ -97,7 +100,9 @@ class JoinedStore(SqlStore):
                 database.read("needs", {})
         except StoreError:
             # If the job has left a SQLAlchemy savepoint open, roll that one back, so that SQLAlchemy knows of the rollback.
-            if (savepoint := database.savepoint()) not in (None, before):
+            savepoint = database.savepoint()
+            job_left_savepoint = savepoint not in (None, savepoint_before_job)
+            if job_left_savepoint:
                 database.on_connection(savepoint.rollback)
             else:
                 database.run("back_to_mark")
@@ -108,12 +113,15 @@ class _HasRunningJobs(Exception):
 
 
 class _ChangingStore(JoinedStore):
+    """The view that `store_for_changes` returns."""
+
     cancel_running: Callable[[list[str]], None]
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()
     ) -> list[Changed]:
         changed, running = self._except_running(partial(super().change, move, now=now, only=only), ids)
+        # `only` lists the states in which a job may be changed. If it is empty, any state will do.
         if running and move is Transition.CANCEL and (not only or State.RUNNING in only):
             self.cancel_running(running)
         return changed
@@ -132,22 +140,26 @@ class _ChangingStore(JoinedStore):
         """
         running: dict[str, Changed] = {}
 
-        def attempt(_: Run) -> dict[str, Changed]:
-            changed = {each.id: each for each in change([id for id in ids if id not in running])}
-            found = {id: each for id, each in changed.items() if each.before is State.RUNNING}
-            if found and self._joined.kind == "postgres":
-                running.update(found)
+        def try_change(_: Run) -> dict[str, Changed]:
+            remaining_ids = [id for id in ids if id not in running]
+            results = {each.id: each for each in change(remaining_ids)}
+            newly_running = {id: each for id, each in results.items() if each.before is State.RUNNING}
+            if newly_running and self._joined.kind == "postgres":
+                running.update(newly_running)
                 raise _HasRunningJobs
-            return changed | running
+            return results | running
 
-        # Each failed attempt adds jobs to `running`, so an attempt eventually finds no more and returns.
+        # Each try that is rolled back adds jobs to `running`, so a try eventually finds no more and returns.
         while True:
             with suppress(_HasRunningJobs):
-                changed = self._joined.transaction(attempt)
-                return [changed[id] for id in ids], list(running)
+                results = self._joined.transaction(try_change)
+                return [results[id] for id in ids], list(running)
 
     def begin(self) -> bool:
-        """Begin a transaction as any statement would, and return whether it stays open."""
+        """Run a first query, which begins a transaction if none is open. Return whether the transaction stays open.
+
+        On SQLite the query takes the write lock. On Postgres the query checks that the connection's role may change jobs.
+        """
         database = self._joined
         dialect = self.dialect()
         if database.kind == "sqlite":
@@ -180,13 +192,15 @@ class _JoinedDatabase:
         return getattr(self._database, name)
 
     def read(self, query: str, params: Params) -> list[Row]:
+        """Run any named query, even one that writes. On Postgres, the dialect's own statements surround the query."""
         if self.kind == "sqlite":
+            # `run_call` needs only a cursor's `run` method, which this class has.
             return run_call(cast(Cursor, self), query, params)
         steps: Steps[list[Row]] = self._dialect.wrap(_one(query, {**params, "durable": True}))  # type: ignore[attr-defined]
         return self.run_steps(steps, self._dialect)
 
     def run(self, query: str, params: Params | None = None, part: slice | None = None) -> list[Row]:
-        """Run a query's statements, or a part of them, like SQLite's `Cursor`."""
+        """Run a query's statements, or a part of them, like SQLite's `Cursor`. Unlike `read`, add no other statements."""
         dialect = self._dialect if part is None else cast(Dialect, _Part(self._dialect, part))
         return self.run_steps(_one(query, params or {}), dialect)
 
@@ -214,6 +228,7 @@ class _JoinedDatabase:
         def send(calls: Sequence[Call]) -> list[list[Row]]:
             return [self.read(*call) for call in calls]
 
+        # The second argument of `func` normally sends queries and commits. Here the caller commits, so it only sends.
         return self.transaction(lambda _: func(send, send))
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
@@ -256,6 +271,7 @@ class _JoinedDatabase:
         return _run_on(self._loop, call())
 
     def _is_async(self) -> bool:
+        """Return whether the driver is async. A SQLAlchemy `Connection` has a sync adapter even if its driver is async."""
         connection = self._connection()
         if _is_async(any_adapter(connection)):
             return True
@@ -273,7 +289,7 @@ class _JoinedDatabase:
 
 
 class _Part:
-    """A SQLite dialect that runs some statements of a query. Only the first statement returns rows."""
+    """A SQLite dialect that runs a slice of a query's statements. A slice without the first statement returns no rows."""
 
     def __init__(self, dialect: Dialect, part: slice) -> None:
         self._dialect = dialect

@@ -38,7 +38,8 @@ class PsycopgConnection:
         return _activity(self.native)
 
     def check(self, dialect: Dialect) -> None:
-        if _in_pipeline(self.native):  # sync first, so that errors of the caller's earlier statements are raised untranslated
+        if _in_pipeline(self.native):
+            # An empty block syncs the pipeline, so that errors of the caller's earlier statements are raised untranslated.
             with self.native.pipeline():
                 pass
         if check := if_needed(dialect.check(self.native)):
@@ -175,7 +176,8 @@ class _Commands:
                 transaction.report_failed()
             elif command == b"ROLLBACK":
                 forget(self, discarded=True)
-            elif command.startswith(b"BEGIN"):  # so a `transaction()` block or plain SQL has ended the previous transaction
+            elif command.startswith(b"BEGIN"):
+                # The record is of the previous transaction, which a `transaction()` block or plain SQL has ended.
                 forget(self)
         if isinstance(command, bytes) and command.startswith(b"BEGIN"):
             _begun_by[self] = id(current_thread_or_task())
@@ -193,7 +195,8 @@ class _AsyncClosing(AsyncClosing, _Commands):
 def _is_between_statements(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:
     """Return whether a transaction is open and no statement is running.
 
-    Another thread may close the connection in order to interrupt a statement, and that close must not wait for a query.
+    `Closing.close` runs queries only if this function returns true. Another thread may close the connection in order to
+    interrupt a statement, and those queries would make that close wait for the statement.
     """
     return connection.info.transaction_status in (TransactionStatus.INTRANS, TransactionStatus.INERROR)
 
@@ -204,6 +207,7 @@ def _activity(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]
 
 
 def _is_autocommit(connection: psycopg.Connection[Any] | psycopg.AsyncConnection[Any]) -> bool:
+    """Return whether the next statement would commit by itself: autocommit is on, and no transaction is open."""
     return connection.autocommit and connection.info.transaction_status is TransactionStatus.IDLE
 
 

@@ -20,6 +20,7 @@ class ConnectionScope:
     """While open, routes an app's enqueues through one connection, in this context and in contexts copied from it.
 
     Asyncio tasks started inside the scope belong to the scope, and other threads do not. A closed scope applies nowhere.
+    `owner` identifies the app.
     """
 
     __slots__ = ("_open", "connection", "loop", "owner")

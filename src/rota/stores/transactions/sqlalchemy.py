@@ -76,12 +76,15 @@ class SqlalchemyConnection:
         if self.system == "sqlite":
             idle = not raw.in_transaction
         else:
-            _, idle = _begin_statement(self.native)  # Rota would commit only in autocommit mode, outside a transaction
+            # Rota must commit only if the connection is in autocommit mode and outside a transaction, which makes it idle.
+            _, must_commit = _begin_statement(self.native)
+            idle = must_commit
         return Activity.NONE if idle else Activity.OPEN
 
     def check(self, dialect: Dialect) -> None:
         if check := if_needed(dialect.check(cache_key(self.native.connection.driver_connection))):
-            # On Postgres the check needs a transaction to turn JIT off in; on SQLite one would take the write lock.
+            # On Postgres the check turns JIT compilation off for its transaction, so it needs a transaction.
+            # On SQLite the check begins no transaction, because that would take the write lock.
             run = self.run if self.system == "postgresql" else self._execute
             run(check, dialect)
 
@@ -107,8 +110,8 @@ class SqlalchemyConnection:
 
     def begin(self) -> _Watch | None:
         connection = self.native
-        begin, commits = _begin_statement(connection)
-        if commits:
+        begin, must_commit = _begin_statement(connection)
+        if must_commit:
             return None
         if begin is not None:
             connection.exec_driver_sql(begin)
@@ -266,6 +269,7 @@ class _Watch(Watch):
         del self.connection
 
     def _executed(self, connection: Connection, *_: object) -> None:
+        """Note whether the statement that has just run, such as a plain `COMMIT`, has ended the transaction."""
         if _reports_idle(connection.connection.driver_connection):
             self._ended_by_statement = True
 
@@ -279,6 +283,7 @@ class _SessionWatch(Watch):
         self._session: Session | None = session
         self._root = session.get_transaction()
         self._committed: list[SessionTransaction | None] = []
+        """The transactions and savepoints that the session has committed."""
         event.listen(session, "before_commit", self._committing)
         event.listen(session, "after_commit", self._note_commit)
         if self.transaction is not None:
@@ -341,9 +346,11 @@ class _SessionWatch(Watch):
         self._committed = []
 
     def _has_committed(self) -> bool:
+        """Return whether the session has committed its transaction. `has_committed` is about the connection's transaction."""
         return self._root in self._committed
 
     def _committing(self, session: Session) -> None:
+        """Handle the session's `before_commit` event, which SQLAlchemy also sends for a savepoint."""
         if not session.in_nested_transaction():
             self.before_commit()
             if any(_has_failed(each) for each in self._others()):
@@ -354,15 +361,18 @@ class _SessionWatch(Watch):
         return [each for each in _connections_of(self._root) if each is not own and each.in_transaction()]
 
     def _commit_others(self) -> None:
-        """Commit the session's other connections, before the connection that records the work as done.
+        """Commit the session's other connections, just before the watched connection commits.
 
-        That record must commit last, and SQLAlchemy commits a session's connections in any order. SQLAlchemy's own commit of
-        the other connections then finds nothing to do.
+        The watched connection records the job or step as done, so it must commit last. SQLAlchemy would commit the session's
+        connections in any order. When SQLAlchemy later commits the other connections itself, it finds nothing to do.
         """
         for each in self._others():
             if isinstance(each.get_transaction(), TwoPhaseTransaction):  # it is prepared, so a failure loses nothing
                 continue
-            if each.connection.dbapi_connection is not self._of_connection.connection.connection.dbapi_connection:
+            shares_dbapi_connection = (
+                each.connection.dbapi_connection is self._of_connection.connection.connection.dbapi_connection
+            )
+            if not shares_dbapi_connection:
                 each.connection.commit()
 
     def _note_commit(self, session: Session) -> None:
@@ -402,23 +412,24 @@ class _Ending:
         return isinstance(self, NestedTransaction)
 
     def _drop(self, cause: object = DELIBERATE, *, is_commit: bool = False) -> None:
-        """Forget the jobs of this transaction or savepoint.
+        """Forget the writes of this transaction or savepoint, which is about to end. For a transaction, also end its record.
 
-        `cause` is a value of `close_cause`. Jobs for which `Write.is_accident(cause)` is true are reported as discarded.
+        `cause` is a value of `close_cause`. Writes for which `Write.is_accident(cause)` is true are reported as discarded.
         """
         transaction = open_transactions.get(self.connection) if self.is_active else None
         if transaction is None:
             return
-        own = [call for call in transaction.calls if not self._is_savepoint() or call.savepoint == id(self)]
-        lost = [call for call in own if call.is_accident(cause)]
+        # A transaction owns all writes. A savepoint owns only the writes that are marked with its `id`.
+        own_writes = [write for write in transaction.calls if not self._is_savepoint() or write.savepoint == id(self)]
+        lost = [write for write in own_writes if write.is_accident(cause)]
         if lost and transaction.is_open():
             report(lost)
         if not self._is_savepoint():
             transaction.end(discarded=not is_commit)
             forget(self.connection)
             return
-        for call in own:
-            transaction.calls.remove(call)
+        for write in own_writes:
+            transaction.calls.remove(write)
 
 
 def _release_savepoint(savepoint: _Ending) -> None:
@@ -426,9 +437,9 @@ def _release_savepoint(savepoint: _Ending) -> None:
     original(savepoint).commit()
     if (transaction := open_transactions.get(savepoint.connection)) is not None:
         outer = _observed_savepoint(savepoint.connection)
-        for call in transaction.calls:
-            if call.savepoint == id(savepoint):
-                call.savepoint = outer
+        for write in transaction.calls:
+            if write.savepoint == id(savepoint):
+                write.savepoint = outer
 
 
 class _Aborting:
@@ -483,14 +494,15 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
         raw = connection.connection.driver_connection
         if not (uses_libpq(raw) or is_from(raw, "asyncpg")):
             return disconnect(raw, undo)
-        # A rollback need not reach the server, and a connection that outlives the job would then stay broken.
+        # Invalidate the connection at its rollback, so that SQLAlchemy reconnects. The rollback may send nothing to the server,
+        # and so may not notice the disconnect. A connection that outlives the job would then stay broken.
         event.listen(connection, "rollback", lambda each: each.invalidate(), once=True)
         # Detach before disconnecting. The disconnect wakes the job's code, which would return the same entry to the pool.
         if loop is not None and connection.dialect.is_async:
             loop.call_soon_threadsafe(_detach, connection)
         else:
             _detach(connection)
-    if is_from(raw, "asyncpg"):
+    if is_from(raw, "asyncpg"):  # `_detach` terminates an asyncpg connection
         return True
     return disconnect(raw, undo)  # outside the lock, because an event loop may be waiting for the lock
 
@@ -518,6 +530,7 @@ def _listen(target: object, name: str, listener: Callable[..., object], undo: Ex
 
 
 def _observed_savepoint(connection: Connection) -> int | None:
+    """Observe the connection's innermost savepoint and return its `id`, or return `None` if no savepoint is open."""
     if (savepoint := connection.get_nested_transaction()) is None:
         return None
     observe(savepoint, _Ending)
@@ -564,19 +577,24 @@ def _bound_system(session: Session) -> str:
 
 @contextmanager
 def _in_transaction(connection: Connection) -> Iterator[None]:
-    """Join the caller's transaction. SQLAlchemy considers it begun; if the driver has none yet, begin it here."""
-    begin, commits = _begin_statement(connection)
+    """Join the caller's transaction or, in autocommit mode, run the block in a new transaction and commit it.
+
+    SQLAlchemy may consider a transaction begun although the SQLite driver has none yet. This function then begins the
+    transaction, and leaves the commit to the caller.
+    """
+    begin, must_commit = _begin_statement(connection)
     if begin is None:
         yield
         return
     connection.exec_driver_sql(begin)
     try:
         yield
-        if commits:
+        if must_commit:
             connection.exec_driver_sql("commit")
     except BaseException:
-        # With `commits`, the transaction has none of the caller's work. An invalidated connection has no transaction left.
-        if commits and not connection.invalidated:
+        # Roll back only a transaction that Rota must commit, which has none of the caller's work.
+        # An invalidated connection has no transaction left.
+        if must_commit and not connection.invalidated:
             connection.exec_driver_sql("rollback")
         raise
 

@@ -42,7 +42,7 @@ class SqliteConnection:
             raise dialect.meaning(error) from error
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        """Follow the open transaction, but only in tests and for `begin`.
+        """Follow the open transaction, but only if `in_test` is true.
 
         sqlite3 reports a rollback only to the connection's trace callback. A connection has only one such callback, so
         following a transaction replaces any callback that the program has set.
@@ -53,12 +53,12 @@ class SqliteConnection:
         return trace.follow(self.native)
 
     def begin(self) -> Watch | None:
-        begin, commits = begin_statement(self.native, autocommit_mode(self.native))
-        if commits:
+        begin, must_commit = begin_statement(self.native, autocommit_mode(self.native))
+        if must_commit:
             return None
         if begin is not None:
             self.native.execute(begin)
-        # A declared transaction is always followed, so `in_test` is passed outside tests too.
+        # The transaction of an `@app.transaction` must always be followed, so pass `in_test=True` even outside tests.
         return _Watch(self.follow(in_test=True))
 
     def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
@@ -80,7 +80,7 @@ class SqliteConnection:
 class _Watch(Watch):
     """Observes a sqlite3 transaction, but cannot abort one.
 
-    An interrupted write rolls the transaction back, and nothing would keep later writes from committing.
+    Interrupting a write would roll the transaction back, and nothing would then keep the job's later writes from committing.
     """
 
     def late_use(self) -> Callable[[], bool]:
@@ -119,7 +119,8 @@ class _Trace:
         connection.set_trace_callback(self._executed)
         if self._transaction is None or self._transaction.ended:
             self._transaction = Uncommitted(lambda: connection, lambda each: each.in_transaction)
-        # A sqlite3 connection supports no weak references. `release` drops this strong reference, so set it again.
+        # The reference is strong, because a sqlite3 connection supports no weak references. If the record is an existing one,
+        # `release` may have dropped its reference, so always set the reference here.
         self._transaction.connection = lambda: connection
         return self._transaction
 
@@ -132,7 +133,9 @@ class _Trace:
         if found is None or statement.endswith(" rota_mark"):  # Rota's own savepoint, which leaves earlier writes as they are
             return
         ends_savepoint, rolls_back = found.groups()
-        if ends_savepoint:  # any enqueue so far may now be committed or rolled back, so report none as discarded later
+        if ends_savepoint:
+            # Savepoints are not tracked, so this statement may commit or roll back any write so far. Forget all the writes, so
+            # that none is wrongly reported as discarded later.
             self._transaction.calls.clear()
         else:
             self._transaction.end(discarded=bool(rolls_back))
@@ -144,6 +147,7 @@ class _Trace:
 
 
 _traces: dict[int, _Trace] = {}
+"""The trace of each followed connection, keyed by the connection's `id`."""
 
 
 @contextmanager
@@ -152,14 +156,14 @@ def _in_transaction(connection: sqlite3.Connection) -> Iterator[None]:
 
     sqlite3 itself begins a transaction only before a write, and Rota's steps may read first.
     """
-    begin, commits = begin_statement(connection, autocommit_mode(connection))
+    begin, must_commit = begin_statement(connection, autocommit_mode(connection))
     if begin is None:
         yield
         return
     connection.execute(begin)
     try:
         yield
-        if commits:
+        if must_commit:
             connection.execute("commit")
     except BaseException:
         if connection.in_transaction:  # the transaction contains none of the caller's work
@@ -193,10 +197,14 @@ def autocommit_mode(connection: sqlite3.Connection) -> int:
 
 
 def begin_statement(connection: Connection, mode: int) -> tuple[str | None, bool]:
-    """Return the statement that begins a transaction (`None` if one is open), and whether Rota must also commit it."""
+    """Return the statement that begins a transaction (`None` if one is open), and whether Rota must also commit it.
+
+    Rota must commit if the connection is in autocommit mode. `mode` is the connection's `autocommit`: true, false or
+    `LEGACY_CONTROL`.
+    """
     if connection.in_transaction:
         return None, False
-    commits = (connection.isolation_level is None) if mode == LEGACY_CONTROL else bool(mode)
-    if commits:
+    must_commit = (connection.isolation_level is None) if mode == LEGACY_CONTROL else bool(mode)
+    if must_commit:
         return "begin immediate", True
     return f"begin {connection.isolation_level or ''}", False

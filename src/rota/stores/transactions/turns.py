@@ -14,7 +14,7 @@ from rota._utils.threads import interruptible_sleep
 from rota.errors import ResourceError
 
 _MAX_WAIT = 60.0
-"""Seconds for which one transaction may keep the others waiting. Then the others try the database's lock."""
+"""Seconds for which one transaction may keep the others waiting. The others then go on, and wait for SQLite's own lock."""
 
 _lock = threading.Lock()
 _queues: dict[str, list[Turn]] = {}
@@ -31,7 +31,7 @@ class Turn:
     async def wait(self, *, blocking: bool) -> None:
         """Wait until this transaction is first in the queue, or another has stayed first for `_MAX_WAIT`."""
         woken = threading.Event()
-        sleep = None
+        sleep = None  # stays `None` for a blocking wait, which uses `woken`
         if blocking:
             self._wake = woken.set
         else:
@@ -47,7 +47,9 @@ class Turn:
         waited_for = None
         while True:
             first = queue[0]
-            if first is self or first is waited_for:  # it is this transaction's turn, or the wait for `first` timed out
+            # `end` wakes only the transaction that is first in the queue. Every other transaction waits the full `_MAX_WAIT`.
+            # So if `first` is the same as before the wait, it has stayed first for that long.
+            if first is self or first is waited_for:
                 return
             waited_for = first
             if sleep is None:

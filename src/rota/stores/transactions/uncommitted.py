@@ -4,8 +4,8 @@ There are two kinds of accident. One is the commit of a failed transaction. The 
 no explicit rollback and no exception in flight. The second kind gets only a warning, because the cause may be an exception that
 was handled earlier and has left no trace.
 
-No driver has an event that tells a rollback from a close. So `observe` overrides `rollback` and `close`, only on the objects
-that carry jobs.
+No driver has an event that tells a rollback from a close. So the adapters override `rollback` and `close` with
+`class_swap.observe`, only on the objects that carry jobs.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from rota.stores.base.dialect import Dialect, Steps
 log = logging.getLogger("rota")
 
 _MAX_CALLS = 100
-"""How many of a transaction's latest enqueues are remembered."""
+"""How many of a transaction's latest writes are remembered."""
 _LIBRARIES = frozenset({"rota", "asyncio", "contextlib", "asgiref", "concurrent", "threading"})
 """The packages whose frames lie between an insert and the line that enqueued."""
 _NO_COMMIT = "its transaction ended without a commit: commit after that call, or call rollback() if you mean to discard it"
@@ -39,7 +39,7 @@ _IN_ERROR = 3
 """libpq's status of a failed transaction."""
 
 Stored = tuple[str, str | None, int]
-"""Identifies a job as `(id, None, 0)`, or a link by its job's id, its name and its number."""
+"""Identifies a job as `(id, None, 0)`, or a link as `(job id, name, number)`. A message or signal is stored as a link."""
 
 DELIBERATE = object()
 """The cause of a close that is meant to discard every job."""
@@ -88,12 +88,13 @@ class Write:
     observer: Observer | None
     savepoint: object = None
     handling: tuple[object, ...] = ()
-    """Identifies the exceptions that were being handled at the time."""
+    """Identifies the exceptions that were being handled when the write was made."""
 
     def is_accident(self, cause: object) -> bool:
-        """Return whether a close with this `close_cause` discards the jobs by accident.
+        """Return whether a close with this cause discards the write by accident.
 
-        An exception excuses the close only if it is new. An exception that was already being handled at the write does not.
+        `cause` is a result of `close_cause`: `DELIBERATE`, the identity of the exception in flight, or `None` for neither.
+        A close with no cause is an accident. So is a close whose exception was already being handled when the write was made.
         """
         return cause is None or cause in self.handling
 
@@ -110,6 +111,7 @@ class Uncommitted:
         self.connection = connection
         """Returns the connection, or `None` once it has been collected."""
         self.calls: deque[Write] = deque(maxlen=_MAX_CALLS)
+        """The latest writes, oldest first."""
         self.savepoint: object = None
         """Identifies the savepoint to which the next enqueue belongs."""
         self.ended = False
@@ -150,7 +152,18 @@ class Uncommitted:
             observer.enqueued(self, ())
 
     def _add(self, subject: str, id: str, link: str | None, dialect: Dialect, observer: Observer | None) -> None:
-        self.calls.append(Write(subject, id, link, _calling_line(), dialect, observer, self.savepoint, _handled_exceptions()))
+        self.calls.append(
+            Write(
+                subject=subject,
+                id=id,
+                link=link,
+                line=_calling_line(),
+                dialect=dialect,
+                observer=observer,
+                savepoint=self.savepoint,
+                handling=_handled_exceptions(),
+            )
+        )
         if imported_module("flask", "g", "got_request_exception", "request_finished"):
             _watch_flask()
 
@@ -161,14 +174,14 @@ class Uncommitted:
         self.calls.clear()
 
     def release(self) -> None:
-        """Drop the reference to the connection if it is strong. It is strong if the connection supports no weak references."""
+        """Drop a strong reference to the connection. Only a connection that supports no weak references is held that way."""
         if not isinstance(self.connection, ref):
             self.connection = lambda: None
 
     def abandon(self, cause: object = None) -> None:
         """End the transaction because its connection is gone, and report the writes that were discarded by accident."""
         if self._pid == os.getpid():  # a forked child ends none of its parent's transactions
-            report(call for call in self.calls if call.is_accident(cause))
+            report(write for write in self.calls if write.is_accident(cause))
         self.end(discarded=True)
 
     def visible_steps(self) -> Steps[set[Stored]]:
@@ -176,17 +189,18 @@ class Uncommitted:
 
         Messages and signals are looked up by job and name, so the result includes earlier ones with the same name.
         """
-        ids = [call.id for call in self.calls if call.link is None]
+        ids = [write.id for write in self.calls if write.link is None]
         jobs = yield "get", {"ids": ids}
         seen: set[Stored] = {(id, None, 0) for id, *_ in jobs}
-        for job, link in {(call.id, call.link) for call in self.calls if call.link is not None}:
+        for job, link in {(write.id, write.link) for write in self.calls if write.link is not None}:
             links = yield "wait_links", {"job_id": job, "name": link}
             seen.update((job, link, number) for number, _ in links)
         return seen
 
     def report_among(self, discarded: set[Stored], cause: object) -> None:
-        names = {(job, link) for job, link, _ in discarded}
-        report(call for call in self.calls if (call.id, call.link) in names and call.is_accident(cause))
+        """Report the writes that are among `discarded`, and for which a close with this cause is an accident."""
+        discarded_keys = {(job, link) for job, link, _ in discarded}
+        report(write for write in self.calls if (write.id, write.link) in discarded_keys and write.is_accident(cause))
 
     def report_failed(self) -> None:
         """Report all writes as discarded. Call this when a failed transaction is being committed."""
@@ -198,7 +212,11 @@ open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
 
 
 def forget(connection: object, *, discarded: bool = False) -> None:
-    """Stop following the connection's transaction, which has ended or is about to be `discarded`."""
+    """Stop following the connection's transaction, which has ended or is about to end.
+
+    Pass `discarded=True` just before a rollback. If the transaction is no longer open, it may have committed unnoticed, so it
+    is not marked as discarded.
+    """
     if (transaction := open_transactions.pop(connection, None)) is not None:
         transaction.end(discarded=discarded and transaction.is_open())
 
@@ -211,12 +229,12 @@ def has_failed(driver_connection: object) -> bool | None:
 
 def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = logging.WARNING) -> None:
     """Log that these writes were discarded, once for each subject and calling line of source code."""
-    last_of_each_line = {(call.subject, call.line): call for call in calls}
-    for call in last_of_each_line.values():
-        message = f"{call} was discarded because {reason}"
+    last_of_each_line = {(write.subject, write.line): write for write in calls}
+    for write in last_of_each_line.values():
+        message = f"{write} was discarded because {reason}"
         log.log(level, "%s", message)
-        if call.observer is not None:
-            call.observer.discarded(message)
+        if write.observer is not None:
+            write.observer.discarded(message)
 
 
 def close_cause() -> object:
