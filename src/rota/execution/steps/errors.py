@@ -1,8 +1,11 @@
 """The errors that steps have raised in a run, and whether the task has caught them.
 
 An error that the task has caught is saved permanently, so that every replay takes the same branch. Among concurrent steps, the
-next step may be saved before Rota knows whether an error is caught. Such an error is held in a mark. It is replayed too, but it
-is forgotten if the run fails without having caught it.
+next step may be saved before Rota knows whether an error is caught. Such an error is saved provisionally, in a mark. It is
+replayed too, but it is forgotten if the run fails without having caught it.
+
+A `Mark` is a journal entry that records facts for a replay. A mark under a step's name records that a try of the step has
+ended, and can hold the error of that try. A mark under the step name "" describes the whole run.
 
 Errors, like typed values, are stored under names derived from the step's name. An older worker does not find them, and calls
 the step again. Guarding errors with a version gate would instead stop that worker at the first caught error.
@@ -50,16 +53,17 @@ class Raised:
         if not self.call.in_thread:
             return bool(getattr(self.call.flow, "_log_traceback", False))  # asyncio's flag for an unretrieved exception
         # If a pool was the last to catch the exception, no call of `Future.result` has raised it again.
-        return next(self._passed_pool(), False)
+        return next(self._pool_frame_flags(), False)
 
-    def _passed_pool(self) -> Iterator[bool]:
+    def _pool_frame_flags(self) -> Iterator[bool]:
         """For each frame of the traceback, from where the exception was last caught, yield whether it is a thread pool's."""
         return (frame.f_globals.get("__name__") in _POOLS for frame, _ in walk_tb(self.error.__traceback__))
 
-    def is_behind(self, call: Call, main: object) -> bool:
-        """Return whether this call is made by code that can have seen the exception, and not by a sibling branch.
+    def went_on_to(self, call: Call, main: object) -> bool:
+        """Return whether the task *went on* from the exception to this call, which means that no sibling branch makes the call.
 
-        `main` is the thread or asyncio task of the task function. Siblings are the other threads, and the `peers`.
+        `main` is the thread or asyncio task of the task function. Siblings are the other threads, and the `peers`. A sibling
+        may make its call without knowing of the exception.
         """
         if call.flow is main:
             return True
@@ -75,8 +79,8 @@ class Raised:
         if self.call.in_thread and self.call.flow is not main:
             # A later call in the same thread shows a catch, unless a pool has caught the exception. A pool's thread goes on to
             # its next work item even after an uncaught exception.
-            return call.flow is self.call.flow and not any(self._passed_pool())
-        return call.flow is self.call.flow or self.is_behind(call, main)
+            return call.flow is self.call.flow and not any(self._pool_frame_flags())
+        return call.flow is self.call.flow or self.went_on_to(call, main)
 
 
 @dataclass(eq=False)
@@ -84,15 +88,17 @@ class _Error(Raised):
     saved: FailedTry
     mark: str | None = None
     """The stored name of the mark that holds the error until the task catches it."""
-    is_read: bool = False
-    """Whether a step has begun at a time when `is_unread` was false."""
+    was_read_before_step: bool = False
+    """Whether `is_unread` was false when some later step began."""
     went_on: bool = False
-    """Whether a step has begun in code that can have seen the error."""
+    """Whether `went_on_to` was true for some later step."""
 
     @property
     def may_be_caught(self) -> bool:
-        """Whether the task has begun a step after it could have seen the error, which suggests a catch but is no proof."""
-        return self.went_on or (self.is_read and not (self.is_unread or self.saved.cancelled))
+        """Whether the task went on, or a step began after the error was read. Either suggests a catch, but is no proof."""
+        # `is_unread` is checked again, because it can turn true later: it is false while the error is still on its way out of
+        # an asyncio task. A cancellation never counts as read, because asyncio does not flag a cancelled task as unretrieved.
+        return self.went_on or (self.was_read_before_step and not (self.is_unread or self.saved.cancelled))
 
 
 class Errors:
@@ -178,13 +184,16 @@ class Errors:
             self.latest.pop(call.step, None)
             if self._run.halt is None:
                 for each in list(self._open):
-                    # The failed call still waits for its turn to raise, so no existing asyncio task can have seen the error.
+                    # The failed call still waits for its turn to raise, so every asyncio task that exists by now is a sibling.
                     if each.call.event is not None:
                         each.peers = self.peers() or each.peers
                         continue
-                    went_on = each.is_behind(call, main)
-                    # Calling the same step again shows that the error was caught. For a gather or a wait, it is enough that the
-                    # task went on, because a manual retry would repeat the wait unless its error is saved permanently.
+                    went_on = each.went_on_to(call, main)
+                    # The error counts as caught in three cases:
+                    # 1. The task calls the same step again.
+                    # 2. `was_caught` finds evidence of a catch.
+                    # 3. The error is from a gather or a wait, and the task went on. That is no proof of a catch. But the error
+                    #    must be saved permanently, or a manual retry would repeat a wait that the task has already passed.
                     is_caught = each.call.step == call.step or each.was_caught(call, main) or (went_on and each.call.waits)
                     if is_caught:
                         self._save(each)
@@ -194,7 +203,7 @@ class Errors:
                         each.went_on = True
                         must_flush = True
                     if not each.is_unread:
-                        each.is_read = True
+                        each.was_read_before_step = True
         return must_flush
 
     def forget_uncaught(self, leaving: BaseException) -> bool:
@@ -210,7 +219,8 @@ class Errors:
             # If none of these errors has reached the store, there is nothing to forget.
             if unwritten.keys() >= set(marks):
                 return False
-            # If the task went on after one of these errors, later replays are strict: a skipped step fails the job.
+            # Queue a mark about the whole run, which lists the marks whose errors are forgotten. If the task went on after one
+            # of these errors, later replays are strict: a skipped step fails the job.
             self._journal.mark("", Mark(forgotten=marks, strict=any(each.went_on for each in uncaught)))
         return True
 
@@ -258,13 +268,14 @@ class Errors:
                 error.saved = replace(error.saved, classes=[("builtins", "TimeoutError")], cancelled=False)
         self._open.remove(error)
         self._caught.append(error)
-        # A manual retry drops the timeout of a wait for a signal, unless the wait has a mark that the timeout was caught. For
-        # the first try, the saved error has the name of that mark. A later try needs an entry of its own.
+        # A manual retry drops the timeout of a wait for a signal, unless an entry named `wait_mark(wait, ERROR)` shows that the
+        # timeout was caught. That entry is no `Mark`: only its name matters. For the first try, the name equals `call.ended`,
+        # so saving the error below creates the entry. For a later try the two names differ, so the entry is added here.
         wait = wait_name(error.call.step, error.call.tries)
         if error.call.tries and wait in self._journal.saved:
-            caught_mark = wait_mark(wait, ERROR)
-            if caught_mark not in self._journal.saved:
-                self._journal.add(caught_mark, "null")
+            caught_name = wait_mark(wait, ERROR)
+            if caught_name not in self._journal.saved:
+                self._journal.add(caught_name, "null")
         self._journal.add(error.call.ended, encode_error(error.saved).decode())
 
 

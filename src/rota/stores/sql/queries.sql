@@ -78,12 +78,18 @@ where id in :ids
 update rota_history set cancelled_by = :cause where id in :ids
 
 -- name: requeue
--- Requeue these running jobs. `:excuse` is 1 if the claim uses no attempt, and 0 if it counts as a lost attempt. `:number` is
--- added to `spared`: it is 1 if the claim counts as a failure that costs no attempt, and otherwise 0. A job no longer expires
--- if its start was recorded during this claim.
+-- Requeue these running jobs. A job no longer expires if its start was recorded during this claim.
 --
--- The stored `losses` are first capped at the number of earlier attempts, because an older process resets a job's attempts
--- without resetting its losses.
+-- `:excuse` is added to `excused`, and `:number` is added to `spared`. Every spared claim is also excused, so there are three
+-- cases:
+--
+--   `:excuse`  `:number`  The claim
+--   0          0          uses an attempt, which counts as lost.
+--   1          0          uses no attempt, and is no failure.
+--   1          1          uses no attempt, but counts as a spared failure.
+--
+-- The new `losses` is min(losses, earlier attempts), plus 1 if this attempt is lost. The number of earlier attempts is
+-- `claim - excused - 1`. The cap is needed because an older process resets a job's attempts without resetting its losses.
 update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
     losses = case when losses < claim - excused then losses else claim - excused - 1 end + 1 - :excuse,

@@ -23,6 +23,11 @@ ReadLinks = Callable[..., Iterator[Link]]
 """A function like `read_links`."""
 
 _Link = tuple[str | None, bool, bool, State | None, str | tuple[str] | None, str | None]
+"""A stored link: (parent, strict, output, outcome, result, last field).
+
+The result is a text, or a tuple with the digest of a shared result. The last field is a reason or an arrival; see
+`reason_and_arrival`.
+"""
 _counters = msgpack.Decoder(list[list[str]]).decode
 decode_appended = msgpack.Decoder(Appended).decode
 _KEPT_PER_SCRIPT = 100
@@ -40,7 +45,8 @@ def links(
         after_name, after_n = after
         if after_name == name and after_n >= 0 and split_name(after_name)[1] not in (STREAM, INBOX):
             # The caller wants the next link of one name, as when it reads a chain or a signal. Only streams and inboxes have
-            # gaps in their numbers, so that link can be read in one round trip, without the counters.
+            # gaps in their numbers. The next link therefore has the next number, and is read in one round trip, without the
+            # counters.
             return list(read(client, job, [(after_name, after_n + 1)]))
     [counters] = read_counters(client, [job])
     names = counters.keys() if name is None else counters.keys() & {name}

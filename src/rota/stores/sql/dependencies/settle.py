@@ -1,5 +1,9 @@
 """Settles pending links, and queues or cancels the jobs that waited for them.
 
+A link's `parent` is the job that `link.job` waits for. A job waits for the children of its gathers, so in a link to a child,
+`parent` is the child's id. A job's link 0 (`n == 0`) leads to its predecessor, which is the job before it in its sequence or
+under its debounce key.
+
 A link is pending in three stages. queries.sql describes the stages, and defines gathers and envelopes.
 
 - An 'ended' link is counted: it is subtracted from the number of links that its job waits for. A new signal is an 'ended' link
@@ -96,16 +100,17 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
             outcome, reason = State.CANCELLED, DELETED
         pending.append(_Pending(address, new_link(*link), stage, State(outcome), reason))
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
-    ended, to_successors = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
-    counted, to_earlier_jobs = _count(send, ended, now)
+    ended, successor_links = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
+    counted, earlier_job_links = _count(send, ended, now)
     abandoned = [each.link for each in pending if each.stage == "abandoned" and each.link.parent]
-    to_cancelled_children = _cancel_children(run, abandoned, now)
+    cancelled_child_links = _cancel_children(run, abandoned, now)
     new = [each.link for each in pending if each.stage == "new"]
-    # `_open` stores each link in the stage that its parent's state calls for. That also ends the stage 'abandoned'.
-    opened = _open(run, new + to_cancelled_children + to_earlier_jobs + to_successors, now)
-    _delete_orphans(run, {link.job for link in to_cancelled_children})
+    # `_open` stores each link in the stage that its parent's state calls for. The links to the cancelled children are included,
+    # because they would otherwise stay 'abandoned' and be settled again.
+    opened = _open(run, new + cancelled_child_links + earlier_job_links + successor_links, now)
+    _delete_orphans(run, {link.job for link in cancelled_child_links})
     done = Settlement(counted.links + opened, counted.queued)
-    notify: list[Call] = [("notify", {})] if counted.links or to_cancelled_children else []
+    notify: list[Call] = [("notify", {})] if counted.links or cancelled_child_links else []
     *_, still_pending = commit([*notify, ("links_pending", {})])
     more = bool(still_pending)
     has_envelopes = more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
@@ -162,12 +167,12 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
         send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
     _delete_orphans(one_by_one(send), jobs - locked - busy)
 
-    to_earlier_jobs = [NewLink(job=id, name=AFTER, n=0, parent=other) for id, other in earlier_job.items()]
+    earlier_job_links = [NewLink(job=id, name=AFTER, n=0, parent=other) for id, other in earlier_job.items()]
     queued = {id for rows in (released, *woken) for id, is_queued, *_ in rows if is_queued}
     # A released job may be an item that fills its batch.
     if starts := start_calls((context for _, _, context in released), now):
         queued.update(id for rows in send(starts) for id, *_ in rows)
-    return Settlement(len(counted), len(queued)), to_earlier_jobs
+    return Settlement(len(counted), len(queued)), earlier_job_links
 
 
 def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tuple[set[str], set[str], dict[str, str]]:
@@ -177,7 +182,8 @@ def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tupl
     maps a locked job to an earlier job of its sequence that it must still wait for. Such a job can exist, because the direct
     predecessor can be cancelled before its turn.
     """
-    # With `"shielded": False`, a job that the Postgres fragment `is_shielded` selects is not locked, and so counts as busy.
+    # On Postgres, a running job can be shielded from Rota's own writes, which could conflict with its task's open transaction.
+    # The parameter "shielded" means "lock shielded jobs too". Here a shielded job is not locked, and so counts as busy.
     calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
     if in_sequence := [each.link.job for each in ended if each.link.n == 0]:
         calls.append(("predecessors", {"ids": in_sequence}))
@@ -225,12 +231,13 @@ def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
 
 
 def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
-    """Cancel the children that these abandoned links lead to.
+    """Cancel the children that these abandoned links lead to. The id of each child is in `link.parent`.
 
     Returns the links that were dealt with. A link is left out if another transaction has locked its child.
     """
     if not links:
         return []
+    # Shielded children are locked too, because a shield must not delay a cancellation.
     children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
     cancel_waiting(run, [id for id, is_running, is_locked in children if is_locked and not is_running], ABANDONED, now)
     run("request_cancel", {"ids": [id for id, is_running, is_locked in children if is_locked and is_running]})
