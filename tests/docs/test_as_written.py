@@ -109,6 +109,7 @@ def test_the_documented_commands_are_those_that_are_sent_to_redis() -> None:
         *re.findall(r"else b\"([A-Z]+)\"", code),
         *re.findall(r"['\"]([HSZ]SCAN)['\"]", scripts + code),
         *re.findall(r"(?:send|command|bulk_strings|_request)\(b\"([A-Z]+)\"", code),
+        *re.findall(r"_write\(\"([A-Z]+)\"", code),
     }
     beneath = {"SCRIPT": "script|load", "PUBSUB": "pubsub|numsub", "CONFIG": ""}  # CONFIG is not needed
     beneath |= dict.fromkeys(("CLUSTER", "SPUBLISH", "SSUBSCRIBE"), "")  # the section on clusters lists these
