@@ -9,11 +9,10 @@ from bench import report
 from bench.contenders import CONTENDERS, ROOT
 from bench.figures import Results
 from bench.report import NOT_MEASURED, TITLES, table
-from bench.sections import HEADLINE, ORDINARY, SECTIONS, Section
+from bench.sections import HEADLINE, SECTIONS, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
-ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line, on a worker with default settings."
-CELERY_APP = "Those are Rota's own tasks. An unchanged Celery application"
+ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line; of the others, only Celery and Dramatiq ran it."
 
 INTRODUCTION = """\
 # Benchmarks
@@ -53,12 +52,10 @@ def save(section: Section, text: str, results: Results, facts: dict[str, str], r
     versions = [*(same_machine[1].split(", ") if same_machine else ()), *facts["versions"].split(", ")]
     provenance = report.provenance(facts | {"versions": ", ".join({each.split()[0]: each for each in versions}.values())})
     page.write_text("\n\n".join([INTRODUCTION, provenance, *parts, _settings()]) + "\n", "utf-8")
-    readme = root / "README.md"
-    headline, found, celery_app = _split(readme)[1].strip().partition(f"\n\n{CELERY_APP}")
     if set(HEADLINE.values()) & set(section.compared):
-        _replace_block(readme, _headline(headline, section, results, facts) + found + celery_app)
-    elif "celery-app" in section.names:
-        _replace_block(readme, f"{headline}\n\n{CELERY_APP}{_celery_rates(section, results)}")
+        readme = root / "README.md"
+        _, headline, _ = _split(readme)
+        _replace_block(readme, _headline(headline, section, results, facts))
 
 
 def _settings() -> str:
@@ -73,30 +70,18 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
     old = {line[0]: dict(zip(lines[0], line, strict=True)) for line in lines[2:]}
     rows = []
     for store in sorted(TITLES):
-        names = {"**Rota on {}**": "rota", "Celery on {}": "celery", "Dramatiq on {}": "dramatiq", "Best other on {}": None}
-        for pattern, name in names.items():
-            row = [label := pattern.format(TITLES[store])]
+        for label, is_rota in ((f"**Rota on {TITLES[store]}**", True), (f"Best other on {TITLES[store]}", False)):
+            row = [label]
             for heading, figure in HEADLINE.items():
                 if figure not in section.compared:
                     row.append(old.get(label, {}).get(heading, NOT_MEASURED))
-                elif name:
-                    row.append(report.cell(results, store, figure, name))
-                else:  # few libraries run the ordinary job
-                    row.append(NOT_MEASURED if figure is ORDINARY else report.best_peer_cell(results, store, figure))
+                elif is_rota:
+                    row.append(report.cell(results, store, figure, "rota"))
+                else:
+                    row.append(report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
     return f"{measured}\n\nOne worker, on {facts['machine']}. {ORDINARY_JOB}"
-
-
-def _celery_rates(section: Section, results: Results) -> str:
-    """Return the rest of the README's sentence about a Celery application."""
-    default, late = (
-        [report.cell(results, "redis", each, name) for name in ("rota", "celery")] for each in section.compared[:2]
-    )
-    return (
-        f" with two child processes on Redis runs {default[0]} tasks per second on Rota and {default[1]} on Celery, "
-        f"or {late[0]} and {late[1]} with `acks_late`."
-    )
 
 
 def _split(page: Path) -> tuple[str, str, str]:

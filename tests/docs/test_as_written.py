@@ -16,6 +16,7 @@ import psycopg
 import pytest
 
 import rota
+from docs.reader import reading
 from rota import Rota, State, StoreError
 from rota.stores import open_store
 from support.redis_servers import serving
@@ -55,6 +56,20 @@ def test_the_readmes_queue_runs_as_written(tmp_path: Path) -> None:
     finally:
         process.terminate()
         assert process.wait(SOON) == 0
+
+
+def test_the_readmes_limited_task_is_held_as_shown(tmp_path: Path) -> None:
+    readme = (ROOT / "README.md").read_text("utf-8")
+    (tmp_path / "tasks.py").write_text("\n\n".join(re.findall(r"(?s)```python\n(.*?)```", readme)))
+    [session] = re.findall(r"(?s)```console\n(\$ rota send .*?)```", readme)
+    path = os.pathsep.join([str(Path(sys.executable).parent), *os.get_exec_path()])
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("ROTA_")} | {"PATH": path}
+    with reading(tmp_path, environment) as reader:
+        reader.serve("rota worker", "rota worker --app tasks:app")
+        reader.watch(["schedule default of tasks.sync_shop is '0 3 * * *' in UTC ..."])
+        for part in re.split(r"(?m)^\$ ", session)[1:]:
+            command, *shown = part.splitlines()
+            reader.type(command, [re.sub(r"\d+ s\b|\d{4}-\S+ \S+\+00:00", "...", line) for line in shown])
 
 
 def test_a_role_with_the_documented_rights_can_work_and_cannot_make_tables(postgres_server: PostgresServer) -> None:

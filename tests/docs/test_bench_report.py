@@ -67,21 +67,11 @@ def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> N
     assert readme.endswith("\nafter\n")
 
 
-def test_the_readme_keeps_the_rate_of_a_celery_application_beside_the_table(root: Path) -> None:
-    rates = {
-        ("celery app", "rota"): 1,
-        ("celery app", "celery"): 2,
-        ("celery app late", "rota"): 3,
-        ("celery app late", "celery"): 4,
-    }
-    save(root, "latency", LATENCY)
-    for factor in (1_000, 100):
-        save(root, "celery-app", {("redis", *key): [factor * rate] for key, rate in rates.items()})
-    save(root, "throughput", THROUGHPUT)
-    readme = (root / "README.md").read_text("utf-8")
-    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |" in readme
-    assert "runs 100 tasks per second on Rota and 200 on Celery, or 300 and 400 with `acks_late`.\n<!--" in readme
-    assert readme.count("Celery application") == 1
+def test_the_readme_has_only_the_best_other_library_of_a_store(root: Path) -> None:
+    rates = {"rota": 3_000, "celery": 600, "dramatiq": 1_300}
+    save(root, "ordinary", {("redis", "ordinary", name): [rate] for name, rate in rates.items()})
+    rows = [line for line in (root / "README.md").read_text("utf-8").splitlines() if "Redis" in line]
+    assert rows == ["| **Rota on Redis** | 3,000 |", "| Best other on Redis | 1,300 (dramatiq) |"]
 
 
 def test_a_page_has_the_figures_of_one_machine(root: Path) -> None:
