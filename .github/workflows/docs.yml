@@ -15,15 +15,24 @@ jobs:
   build:
     runs-on: ubuntu-latest
     timeout-minutes: 20
+    permissions:
+      contents: read
+      pages: read # for the manual's address
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@v6
         with:
           python-version: "3.11"
+      - id: pages
+        uses: actions/configure-pages@v6
+      - name: Give the site its address
+        env:
+          SITE_URL: ${{ steps.pages.outputs.base_url }}
+        run: sed -i "/^site_name = /a site_url = \"$SITE_URL/\"" zensical.toml
       - run: make docs
-      - uses: actions/upload-pages-artifact@v3
+      - uses: actions/upload-pages-artifact@v5
         with:
           path: site/
 
@@ -39,4 +48,4 @@ jobs:
       id-token: write
     steps:
       - id: deploy
-        uses: actions/deploy-pages@v4
+        uses: actions/deploy-pages@v5
