@@ -238,7 +238,7 @@ class _Finder:
     ) -> ModuleSpec | None:
         package, _, name = fullname.partition(".")
         if package == "rota" and (hint := celery_hint("module", [name])):  # `from rota import …` ends up here
-            raise ImportError(f"cannot import name {name!r} from 'rota'. {hint}", name="rota")
+            raise ModuleNotFoundError(f"cannot import name {name!r} from 'rota'. {hint}", name="rota")
         if fullname not in MOVED_MODULES:
             return None
         is_package = any(other.startswith(f"{fullname}.") for other in MOVED_MODULES)

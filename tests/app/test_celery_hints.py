@@ -5,6 +5,8 @@ from __future__ import annotations
 import inspect
 import traceback
 from collections.abc import Iterator
+from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from importlib import import_module
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -142,9 +144,7 @@ def test_other_libraries_keywords_and_misspelt_ones_name_the_right_one():
         ("from rota import shared_task", ImportError, "Blueprint"),
         ("Cron(hour=3)", TypeError, "cron expression"),
         ("Retry(countdown=3)", TypeError, "use after="),
-        ("task.using(delay=1)()", TypeError, r"\.enqueue"),
         ("app.transaction()", TypeError, "without parentheses"),
-        ("db()", TypeError, r"get\(\)"),
         ("with db: pass", TypeError, r"get\(\)"),
         ("task.enqueue().result(timeout=3)", TypeError, r"wait\(timeout\)"),
     ],
@@ -161,6 +161,17 @@ def test_a_hint_adds_no_attribute(shop: Any) -> None:
     assert [name for each, name in missing if hasattr(each, name) or name in dir(each)] == []
     with pytest.raises(ConfigError):
         shop.task(bound)
+
+
+def test_a_hint_makes_nothing_callable_or_a_context_manager(shop: Any) -> None:
+    for each in (shop.transaction(lambda: (yield)), shop.tasks["noop"].using(delay=1), shop.named("noop")):
+        assert not callable(each)
+        assert not isinstance(each, AbstractContextManager | AbstractAsyncContextManager)
+
+
+def test_a_hinted_name_is_still_a_module_that_is_not_found() -> None:
+    with pytest.raises(ModuleNotFoundError):
+        import_module("rota.shared_task")
 
 
 def test_a_retry_records_its_cause_unless_it_has_a_reason(shop: Any) -> None:

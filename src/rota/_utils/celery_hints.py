@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Callable, Iterable
 from functools import wraps
 from inspect import getattr_static, signature
 from itertools import dropwhile
-from typing import Any, Literal, NoReturn, TypeGuard, TypeVar, cast
+from typing import Any, Literal, NoReturn, TypeVar, cast
 
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
@@ -176,25 +177,19 @@ def hint_attributes(place: Place) -> Callable[[C], C]:
     return decorate
 
 
-def hint_protocols(hint: str, *names: str) -> Callable[[C], C]:
-    """Decorate a class so that a call or a `with` block, which need these special methods, names the replacement.
+def hint_with(hint: str) -> Callable[[C], C]:
+    """Decorate a class so that the error of a `with` block names the replacement.
 
-    `callable` then returns true for an instance, so use `is_callable` to validate a function.
+    It defines only the method that Python looks up first. With both, `isinstance` would take an instance for a context manager.
     """
 
     def decorate(cls: C) -> C:
-        for name in names:
+        for name in ("__exit__", "__aexit__") if sys.version_info >= (3, 14) else ("__enter__", "__aenter__"):
             setattr(cls, name, _MissingProtocol(name, hint))
-        cast(Any, cls).do_not_call_in_templates = True  # Django's templates call whatever is callable
         cast(Any, cls).__dir__ = present_names
         return cls
 
     return decorate
-
-
-def is_callable(value: object) -> TypeGuard[Callable[..., Any]]:
-    """Like `callable`, but false for an object whose call only gives a hint."""
-    return callable(value) and not isinstance(getattr_static(type(value), "__call__", None), _Missing)
 
 
 def present_names(instance: object) -> list[str]:
@@ -226,5 +221,4 @@ class ProtocolError(TypeError, AttributeError):
 
 class _MissingProtocol(_Missing):
     def __get__(self, instance: object, owner: type) -> NoReturn:
-        problem = "is not callable" if self._name == "__call__" else "is not a context manager"
-        raise ProtocolError(f"{owner.__name__!r} object {problem}: {self._hint}")
+        raise ProtocolError(f"{owner.__name__!r} object is not a context manager: {self._hint}")

@@ -7,7 +7,7 @@ from datetime import timedelta
 from functools import reduce
 from typing import Any
 
-from rota._utils.celery_hints import hint_attributes, hint_protocols
+from rota._utils.celery_hints import hint_attributes
 from rota._utils.ids import new_id
 from rota.codec import encode_untyped
 from rota.errors import ArgumentsError
@@ -24,7 +24,6 @@ from rota.tasks.store_boundary import checked_after
 from rota.tasks.task import Calls, Configurable, check_schedule_options, each_call, undelayed
 
 
-@hint_protocols("use its enqueue(…)", "__call__")
 @hint_attributes("task")
 class NamedTask(Configurable["NamedTask"]):
     """A task referred to by name, in a process without its code. Its declared defaults apply if the store has them."""

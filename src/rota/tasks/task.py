@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, Generic, Literal, ParamSpec, Protocol, Se
 
 from msgspec.structs import replace as replace_fields
 
-from rota._utils.celery_hints import hint_attributes, hint_keywords, hint_protocols, is_callable
+from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Micros
 from rota._utils.ids import new_id
 from rota._utils.lazy_modules import LazyModule
@@ -233,7 +233,6 @@ class _UnlessSet:
         return self if instance is None else self._compute(instance)
 
 
-@hint_protocols("use task.using(…).enqueue(…)", "__call__")
 @hint_attributes("task")
 class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
     """A task with enqueue options applied, as returned by `using`."""
@@ -862,7 +861,7 @@ def check_isolated(task: Task[..., Any, Any]) -> None:
 
 def check_function(function: object) -> None:
     """Raise `ConfigError` if the object cannot be a task function."""
-    if not is_callable(function):
+    if not callable(function):
         raise ConfigError(f"{brief(function)} is not a function: apply @app.task to one, and set a name with @app.task(name=…)")
     inner = inspect.unwrap(function)
     if inspect.isgeneratorfunction(inner) or inspect.isasyncgenfunction(inner):

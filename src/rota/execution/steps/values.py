@@ -8,7 +8,6 @@ from typing import Any
 
 import msgspec
 
-from rota._utils.celery_hints import is_callable
 from rota._utils.signatures import read_signature
 from rota.codec import Signature
 from rota.codec.dates import unfaked
@@ -46,7 +45,7 @@ def result_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature
 
 
 def _new_codec(run: Run, name: str, function: Callable[..., Any]) -> Signature:
-    if not is_callable(function):
+    if not callable(function):
         run.fail(ConfigError(f"the step {name!r} got {brief(function)}: pass a function and its arguments, without calling it"))
     try:
         read_signature(function)

@@ -10,7 +10,6 @@ from typing import Any, TypeVar
 
 from msgspec import Struct, field
 
-from rota._utils.celery_hints import is_callable
 from rota._utils.clock import Micros
 from rota._utils.signatures import read_signature
 from rota.codec.values import brief
@@ -234,7 +233,7 @@ async def _ainside(manager: AbstractAsyncContextManager[object]) -> AsyncIterato
 
 def _check(when: When, function: Any) -> None:
     """Raise `ConfigError` if the function cannot be called as this kind of hook."""
-    if not is_callable(function):
+    if not callable(function):
         raise ConfigError(f"{brief(function)} is not a function: apply @app.{when} to a function")
     if when is When.AROUND and not _is_generator(function):
         wrapped = _is_generator(inspect.unwrap(function))

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequenc
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
 
-from rota._utils.celery_hints import hint_protocols, is_callable
+from rota._utils.celery_hints import hint_with
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.signatures import read_signature
 from rota._utils.threads import sleep
@@ -29,9 +29,7 @@ POLL_INTERVAL = 0.05
 """Seconds between the checks of a caller that waits for resources to open or close."""
 
 
-@hint_protocols(
-    "call its get() in the task, and Rota opens and closes it", "__call__", "__enter__", "__exit__", "__aenter__", "__aexit__"
-)
+@hint_with("call its get() in the task, and Rota opens and closes it")
 class Resource(Generic[T]):
     """Something that tasks use and Rota opens and closes, once in a process or for each job. Create one with `@app.resource`.
 
@@ -147,7 +145,7 @@ class Transaction(Resource[T]):
 
 def _manager_factory(function: Any) -> Callable[[], Any]:
     """Return a function that creates the function's context manager. Raises `ConfigError` if it cannot be a resource."""
-    if not is_callable(function):
+    if not callable(function):
         raise ConfigError(f"{brief(function)} is not a function: apply @app.resource to a function that yields the resource")
     if inspect.iscoroutinefunction(function):
         raise ConfigError(f"{brief(function)} never yields, which a resource requires: write `yield` instead of `return`")
