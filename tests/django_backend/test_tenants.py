@@ -405,6 +405,80 @@ assert run_until(1) == [("hidden", "acme"), ("unreadable", "acme")], ran
 """)
 
 
+def test_only_a_saved_tenant_is_known_by_its_own_primary_key(run: Callable[[str], str]) -> None:
+    run("""
+from types import SimpleNamespace
+tenants.instrument()
+saved = Client.objects.get(schema_name="acme")
+saved.pk = f"0{saved.pk}"  # as a UUID has two spellings
+for tenant in (saved, Client(pk=98, schema_name="acme"), SimpleNamespace(pk=99, schema_name="acme")):
+    connection.set_tenant(tenant)
+    note.enqueue("mine")
+connection.set_schema_to_public()
+assert run_until(1) == [("mine", "acme")] * 3, ran
+""")
+
+
+def test_an_enqueue_outlives_the_connection_that_reads_the_tenants(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+with schema_context("acme"):
+    connection.connection.close()
+    note.enqueue("disconnected")
+    assert Client.objects.count() == 2
+assert run_until(1) == [("disconnected", "acme")], ran
+""")
+
+
+def test_a_test_without_a_database_enqueues_in_a_tenant(run: Callable[[str], str]) -> None:
+    run("""
+from unittest import TestResult, TestSuite
+from django.test import SimpleTestCase
+from django.test.utils import setup_test_environment
+setup_test_environment()
+tenants.instrument()
+
+class Test(SimpleTestCase):
+    def test(self):
+        with schema_context("acme"):
+            note.enqueue("context")
+        for_tenant("acme").enqueue("metadata")
+
+result = TestSuite([Test("test")]).run(TestResult())
+assert result.wasSuccessful(), result.failures + result.errors
+""")
+
+
+def test_the_public_schema_changes_a_schedule_that_its_transaction_has_saved(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+with transaction.atomic():
+    for name in ("paused", "deleted"):
+        for_tenant("acme").save_schedule(nightly(name), name)
+    assert app.pause_schedule(note, "paused") and app.delete_schedule(note, "deleted")
+assert [(each.name, each.status) for each in app.schedules()] == [("paused", "paused")]
+""")
+
+
+def test_a_tenants_transaction_needs_no_second_connection(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+app.close()
+with transaction.atomic(), schema_context("acme"), connection.cursor() as cursor:
+    cursor.execute("select clock_timestamp()")
+    [began] = cursor.fetchone()
+    note.enqueue("old")
+    note.save_schedule(nightly(), "old")
+    assert app.delete_schedule(note, "nightly")
+with connection.cursor() as cursor:
+    cursor.execute("select count(*) from pg_stat_activity where usename is not null and datname = current_database() "
+                   "and backend_start > %s", [began])
+    assert cursor.fetchone() == (0,)
+Client.objects.filter(schema_name="acme").update(id=99)
+assert run_until(1) == [], "the commit has recorded the first tenant"
+""")
+
+
 def test_the_public_schema_lists_schedules_under_the_names_that_it_gave(run: Callable[[str], str]) -> None:
     run("""
 tenants.instrument()

@@ -583,6 +583,10 @@ class Client:
             return change(self.app.store, ids)
         return changes.apply(self, connection, move, ids, change)
 
+    def store_in_transaction(self) -> Store:
+        """Return the store for a lookup that precedes a write. A subclass may run it in the caller's open transaction."""
+        return self.app.store
+
     def joined_store(self) -> Store | None:
         """Return the store for a bulk change, if the caller has a transaction."""
         return None if (connection := self.joined_connection(None)) is None else changes.joined_store(self, connection)

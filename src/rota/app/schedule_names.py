@@ -28,7 +28,7 @@ def stored_name(client: ClientProtocol, task: str, name: str) -> str:
     check_name("name", name)
     if not client.has_tenants() or client.app.eager:
         return name
-    store = extended(client.app.store)
+    store = extended(client.store_in_transaction())
     if (tenant := client.tenant()) is not None:
         return _name_in_tenant(store, task, name, tenant, is_public=False)
     if name.startswith(SCOPED) or client.declared_schedule(task, name) is not None:
@@ -45,7 +45,7 @@ def scoped_schedule(client: ClientProtocol, name: str, job: NewJob) -> tuple[str
         job = replace(job, context=SAVED_IN_PUBLIC.add(job.context, True))
     if (tenant := client.tenant(named_tenant(job))) is None:
         return name, job
-    name = _name_in_tenant(extended(client.app.store), job.task, name, tenant, is_public=is_public)
+    name = _name_in_tenant(extended(client.store_in_transaction()), job.task, name, tenant, is_public=is_public)
     return name, replace(job, context=with_tenant(job.context, tenant))
 
 

@@ -5,17 +5,18 @@ from __future__ import annotations
 import logging
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
-from functools import cache
+from functools import cache, partial
 from importlib import import_module
 from typing import Any
 
-from django.db import ProgrammingError, connections, transaction
+from django.db import Error, ProgrammingError, connections, transaction
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
 from rota.app import Rota
 from rota.django import sandbox
 from rota.django.job_state import caller_is_known, identified, public_tenant
+from rota.django.transactions import in_transaction
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import ScheduleRecords
 from rota.model.context_facts import SCHEDULE
@@ -23,7 +24,7 @@ from rota.model.control import Abandon
 from rota.rules.schedules import changes
 from rota.rules.tenants import Tenant, tenant_in, tenant_of
 from rota.stores.fallback import extended
-from rota.stores.shared.tenants import first_tenant
+from rota.stores.shared.tenants import first_tenant, recorded_tenant
 from rota.tasks.current_job import CurrentJob
 
 log = logging.getLogger("rota")
@@ -41,12 +42,12 @@ class Identities:
         self._first_ids: dict[str, str] = {}
 
     def identify(self, name: str, row: Any) -> Tenant:
-        """Return the tenant of a schema. Without a model instance in `row`, as in `schema_context`, that takes a query."""
+        """Return the tenant of a schema. Without a saved instance in `row`, as in `schema_context`, that takes a query."""
         if (known := identified.get().get(name)) is not None:
             return known
         if self._app.eager or name == tenant_utils().get_public_schema_name():
             return Tenant(name)
-        pk = getattr(row, "pk", None)
+        pk = _saved_pk(row)
         if pk is None:
             pk = current_pk(name)
         if pk is None or self._first_id(name, str(pk)) == str(pk):
@@ -88,13 +89,35 @@ class Identities:
             return id
         if name not in self._first_ids or sandbox.active():  # each test starts with an empty store
             try:
-                self._first_ids[name] = first_tenant(self._app.store, name, id, self._app.now())
+                first = self._read_or_record(name, id)
+                if first is None:
+                    return id
+                self._first_ids[name] = first
             except StoreUnavailable:
                 raise
             except StoreError as error:  # a database role may lack the grant
                 log.warning("the tenant %r cannot be told from an earlier one of that name: %s", name, error)
                 self._first_ids[name] = id
         return self._first_ids[name]
+
+    def _read_or_record(self, name: str, id: str) -> str | None:
+        """Return the id of a name's first tenant, or `None` if `id` will be recorded after the caller's commit.
+
+        A transaction may hold a pooler's last connection, and may still roll back the creation of its tenant.
+        """
+        connection = tenant_connection()
+        if not connection.in_atomic_block or sandbox.active():
+            return first_tenant(self._app.store, name, id, self._app.now())
+        with transaction.atomic(connection.alias):  # a refusal must not abort the caller's transaction
+            first = recorded_tenant(self._app._client.store_in_transaction(), name)
+        if first is None:
+            connection.on_commit(partial(self._record, name, id))
+        return first
+
+    def _record(self, name: str, id: str) -> None:
+        # After an error, the tenant's next call or its first job records it.
+        with suppress(StoreError, Error), transaction.atomic(tenant_connection().alias):
+            first_tenant(self._app._client.store_in_transaction(), name, id, self._app.now())
 
     def _pause(self, task: str, name: str, owner: Tenant) -> None:
         def pause(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
@@ -132,11 +155,19 @@ def _with_schema(row: Any, name: str) -> Any:
     return row
 
 
+def _saved_pk(row: Any) -> Any:
+    """Return a tenant's primary key as a query would, or `None`. A connection takes any object that has a `schema_name`."""
+    if not isinstance(row, tenant_utils().get_tenant_model()) or row._state.adding:
+        return None
+    return row._meta.pk.to_python(row.pk)
+
+
 def current_pk(name: str) -> Any:
-    """Return the primary key of the present tenant of a name, or `None` if there is none or the caller may not read it."""
+    """Return the primary key of the present tenant of a name, or `None` if there is none or the caller cannot read it."""
 
     def query() -> Any:
         connection = tenant_connection()
+        is_in_transaction = in_transaction(connection)
         try:
             with ExitStack() as stack:
                 if not connection.include_public_schema:
@@ -146,7 +177,15 @@ def current_pk(name: str) -> Any:
                 return _tenants().filter(schema_name=name).values_list("pk", flat=True).first()
         except ProgrammingError as error:  # a database role may lack the grant
             _warn_of_unreadable_tenants(str(error))
-            return None
+        except Error as error:  # the store may be elsewhere, and available
+            if is_in_transaction:  # the caller must learn that its transaction is lost
+                raise
+            connection.close_if_unusable_or_obsolete()  # Django reconnects only between requests
+            _warn_of_unreadable_tenants(str(error))
+        except (AssertionError, RuntimeError):  # `SimpleTestCase` and pytest-django forbid queries with these
+            if not sandbox.active():
+                raise
+        return None
 
     def query_and_disconnect() -> Any:
         try:
@@ -163,7 +202,7 @@ def current_pk(name: str) -> Any:
 
 @cache
 def _warn_of_unreadable_tenants(error: str) -> None:
-    log.warning("a tenant cannot be told from a deleted one of its name: let this role read the tenants' table (%s)", error)
+    log.warning("a tenant cannot be told from a deleted one of its name until Rota can read the tenants' table: %s", error)
 
 
 def _tenants() -> Any:

@@ -24,11 +24,12 @@ from rota.errors import ConfigError, JobNotFound, NotSupported, StoreError
 from rota.model import AttemptRow, Inserted, JobRow, NewJob, State
 from rota.model.jobs import row_of_new
 from rota.rules.options import Options
+from rota.stores.base import Store
 from rota.stores.base.dialect import Steps
 from rota.stores.shared.chunks import peek
 from rota.stores.shared.option_names import warn_of_timeout
 from rota.stores.sql import rows
-from rota.stores.transactions import WrongDatabase, run_steps, sync_adapter
+from rota.stores.transactions import WrongDatabase, checked_dialect, run_steps, sync_adapter
 from rota.stores.transactions.deferred import DeferredCall, DeferredInsert, JoinedChange
 from rota.stores.transactions.django import in_own_transaction, pending_callbacks
 from rota.stores.transactions.enqueue import insert_through
@@ -117,6 +118,19 @@ class _ProjectClient(Client):
 
     def joined_connection(self, connection: object) -> object:
         return super().joined_connection(connection) or open_transaction(self._store.config)
+
+    def store_in_transaction(self) -> Store:
+        """A Postgres transaction reads on its own connection: it may hold a pooler's last one, and it sees its own writes."""
+        if (connection := _joinable(self._store.config)) is not None:
+            from rota.stores.sql.store import SqlStore  # heavy, and most Django processes open no store
+            from rota.stores.transactions.joined_store import JoinedStore
+
+            store = self._app._lazy_store.open_for_transaction()
+            if isinstance(store, SqlStore):
+                with suppress(WrongDatabase, NotSupported):
+                    checked_dialect(store, sync_adapter(connection, "enqueue"))
+                    return JoinedStore(store, lambda: connection, None)
+        return super().store_in_transaction()
 
     def defaults(self, name: str, connection: object = None) -> Options:
         return super().defaults(name, self._connection_or_scope(connection) or _joinable(self._store.config))

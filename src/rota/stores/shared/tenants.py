@@ -25,6 +25,15 @@ def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
             return id
 
 
+def recorded_tenant(store: Store, name: str) -> str | None:
+    """Return the id of the first tenant that had this name, or `None` if the name is new. Writes nothing."""
+    if (table := series_table(store)) is None:
+        return None
+    position = position_of(name)
+    _, rows = table.read([SeriesRange(TENANTS, position, position)])
+    return next((first for _, first in decoded(rows, TENANTS, str)), None)
+
+
 def store_tenants(store: Store, ids: dict[str, str], now: Micros | None) -> None:
     """Record these tenants, given as ids by name, unless their names are known."""
     if (table := series_table(store)) is None:
