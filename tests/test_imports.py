@@ -36,6 +36,11 @@ def test_a_process_that_only_enqueues_loads_no_other_part_of_rota() -> None:
     assert sum(module.startswith("rota.") for module in declared - packages) <= 164, "import the new modules with LazyModule"
 
 
+def test_a_django_project_starts_without_the_admin_package() -> None:
+    settings = "from django.conf import settings; settings.configure(INSTALLED_APPS=['rota.django'])"
+    assert "rota.admin" not in _imported_by(f"{settings}; import django; django.setup()")
+
+
 WORKER = """
 import rota, rota.worker
 app = rota.Rota("memory://")

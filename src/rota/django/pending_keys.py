@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+from typing import TYPE_CHECKING
+
 from rota._utils.clock import Micros, machine_now
-from rota.admin.keys import holder_of
+from rota._utils.lazy_modules import LazyModule
 from rota.model import Inserted, NewJob, State
 from rota.model.jobs import Envelope
 from rota.model.lasting_keys import NO_TASK, KeyName
@@ -11,6 +13,11 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.transactions.deferred import Deferred, DeferredCall, DeferredInsert
 from rota.stores.transactions.django import pending_callbacks
+
+if TYPE_CHECKING:
+    from rota import admin
+else:
+    admin = LazyModule("rota.admin")
 
 
 def pending_duplicates(store: Store, now: Micros | None) -> dict[str, Inserted | None]:
@@ -72,7 +79,7 @@ class _Keys:
     def _holder(self, name: KeyName, job: NewJob) -> str | None:
         if name in self._holders and self._holders[name] not in self.ended:
             return self._holders[name]
-        if (row := holder_of(self._store, job.task, job.key)) is not None:
+        if (row := admin.keys.holder_of(self._store, job.task, job.key)) is not None:
             is_running = row.state is State.RUNNING
             gives_key_up = job.replace and (is_running or (row.claim > 0 and row.waits is not None))
             if not gives_key_up and (is_running or row.id not in self.ended):
