@@ -5,6 +5,7 @@ import asyncio
 import pytest
 
 from rota import MoveRefused, Rota, WaitTimeout, current_job
+from rota.stores.sql.previews import SqlReader
 from rota.testing import Clock, drain_through
 
 
@@ -83,6 +84,20 @@ def test_cancelling_a_superseded_job_names_the_successor_that_goes_on(app, caplo
     for job in app.jobs(task=reindex, key="document"):
         job.cancel()
     assert (last.refresh().status, caplog.messages) == ("cancelled", [warning])
+
+
+@pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
+def test_cancelling_a_superseded_job_does_not_read_all_its_successors(app, caplog, monkeypatch):
+    reindex = declare(app, retry=60)
+    jobs = []
+    for version in range(20):
+        jobs.append(reindex.enqueue(version, is_down=True))
+        drain_through(app, seconds=10)
+    read, get = [], SqlReader.get
+    monkeypatch.setattr(SqlReader, "get", lambda reader, ids: read.extend(ids) or get(reader, ids))
+    jobs[0].cancel()
+    assert f"superseded by job {jobs[-1].id}, which is scheduled" in caplog.messages[-1]
+    assert 0 < len(read) < 10
 
 
 def test_a_retry_of_an_older_job_that_has_succeeded_warns(app, caplog):

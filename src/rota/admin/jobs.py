@@ -16,7 +16,7 @@ from rota._utils.progress import no_progress
 from rota.admin import retention
 from rota.admin.celery_jobs import before_change
 from rota.admin.counts import all_counts
-from rota.admin.keys import later_call
+from rota.admin.keys import last_successor, later_call
 from rota.admin.steps.restarts import retry_from_step
 from rota.codec.values import brief
 from rota.errors import ConfigError, StoreError
@@ -208,10 +208,7 @@ def _warn_of_successors(store: Store, cancels: list[Changed]) -> None:
     reader = previews(store)
     with suppress(StoreError):  # the other jobs have been cancelled, so a failed read must not raise
         for row in reader.get(already_cancelled):
-            # Find the last successor. If there is none, `last` stays the cancelled job, and nothing is logged.
-            last = row
-            while last.superseded_by is not None and (found := reader.get([last.superseded_by])):
-                [last] = found
+            last = last_successor(reader, row)
             if not last.state.final and not last.cancelling:
                 log.warning(
                     "job %s of %s was superseded by job %s, which is %s and goes on: cancel that job to stop the work",

@@ -19,6 +19,8 @@ from rota.stores.fallback import extended
 _PAGE = 1_000
 _NEWEST = 10
 """How many jobs of a key are compared. Ids come from the senders' clocks, so the highest need not be the newest."""
+_MAX_SUCCESSORS = 5
+"""How many successors of a job are read one by one. An outage can leave thousands of them."""
 _AFTER_REQUESTS = (NO_TASK, "~")
 """Sorts after the keys of requests, and before all other keys.
 
@@ -74,6 +76,23 @@ def later_call(store: Store, job: JobRow) -> JobRow | None:
         if row.debounce_key is not None and (row.created_at, row.id) > (job.created_at, job.id):
             return row
     return None
+
+
+def last_successor(store: Store, job: JobRow) -> JobRow:
+    """Return the job that does this job's work, which is the job itself unless it was superseded.
+
+    After `_MAX_SUCCESSORS` superseded jobs, the latest call with the key stands for the rest.
+    """
+    followed = 0
+    while job.superseded_by is not None:
+        if followed == _MAX_SUCCESSORS:
+            return later_call(store, job) or job
+        found = store.get([job.superseded_by])
+        if not found:
+            break
+        [job] = found
+        followed += 1
+    return job
 
 
 def is_replaced(store: Store, job: JobRow) -> bool:
