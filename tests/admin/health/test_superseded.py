@@ -112,3 +112,11 @@ def test_the_cancelled_jobs_of_other_tasks_do_not_hide_the_outage(site: Site, mo
     for _ in range(2):
         site.app.send("other").cancel()
     assert site.has_outage()
+
+
+def test_the_warning_for_a_superseded_failure_ends_like_that_for_a_failed_job(site: Site) -> None:
+    for outcome in ("success", "error", "abandon"):
+        site.run(outcome)
+    assert [each.severity for each in site.failing()] == ["warning"]
+    site.clock.forward(2 * 3_600)
+    assert not site.failing()

@@ -238,7 +238,9 @@ def failing_task(health: TaskHealth, usual: Usual, now: Micros) -> Problem | Non
     recent = health.activity(RECENT)
     outage = is_outage(health, usual)
     since = min(now - FAILURE_REPORTED_FOR, health.last_success) if outage else now - FAILURE_REPORTED_FOR
-    jobs = [*health.retrying, *(job for job in health.failed if job.failed_at > since)]
+    # A superseded job never runs again, so it is reported only for as long as a failed job.
+    jobs = [job for job in health.retrying if job.id not in health.superseded or job.failed_at > since]
+    jobs += [job for job in health.failed if job.failed_at > since]
     if not jobs and health.run_failed and outage:
         jobs = list(health.failed[:1])
     # `in_history` counts the failures that the history shows, whether or not `jobs` has them. The history includes jobs that
