@@ -11,6 +11,7 @@ from contextlib import closing, contextmanager
 import pytest
 from redis import Redis
 
+from rota import Rota
 from rota._utils.clock import SECOND, Micros
 from rota.model import (
     FINAL,
@@ -84,6 +85,22 @@ def test_pages_through_a_state_that_is_far_from_the_newest_join(store: Store) ->
     assert told == sorted(told, reverse=True)
     assert len(set(told)) == len(told) == 1_500
     assert {each.state for each in store.get(told)} == {State.FAILED}
+
+
+def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_ones(store_url: str, keys: Redis) -> None:
+    with Rota(store_url) as app:
+        reindex = app.task(lambda: None, name="reindex", key="document", replace=True)
+        for _ in range(40):
+            reindex.enqueue()
+            app.run_one()
+        started = reindex.enqueue()
+        claim(app.store, join(app.store))
+        waiting = reindex.enqueue()
+        which = Filter(UNFINISHED, task="reindex", key="document")
+        reads = keys.info("stats")["keyspace_hits"]
+        assert ids(app.store.find(which, 10)) == [waiting.id, started.id]
+        assert keys.info("stats")["keyspace_hits"] - reads < 40
+        assert ids(app.store.find(which, 10, waiting.id)) == [started.id]
 
 
 def test_very_long_jobs_come_in_several_returns_and_are_one_page(store: Store) -> None:
