@@ -163,6 +163,11 @@ def test_a_hint_adds_no_attribute(shop: Any) -> None:
         shop.task(bound)
 
 
+def test_a_class_decorator_can_read_every_member_of_the_app_class() -> None:
+    methods = [name for name in dir(Rota) if callable(getattr(Rota, name))]
+    assert ("task" in methods, "conf" in methods) == (True, False)
+
+
 def test_a_hint_makes_nothing_callable_or_a_context_manager(shop: Any) -> None:
     for each in (shop.transaction(lambda: (yield)), shop.tasks["noop"].using(delay=1), shop.named("noop")):
         assert not callable(each)

@@ -162,15 +162,16 @@ def _other_hint(place: Place, function: Callable[..., Any], names: Iterable[str]
     return ""
 
 
-def hint_attributes(place: Place) -> Callable[[C], C]:
+def hint_attributes(place: Place, *, on_class: bool = True) -> Callable[[C], C]:
     """Decorate a class so that its `AttributeError` for one of Celery's methods names the replacement.
 
     It adds descriptors, because a `__getattr__` would slow down the lookup of every other attribute.
+    Without `on_class`, only an instance raises, so that code can read every name in the `dir` of the class.
     """
 
     def decorate(cls: C) -> C:
         for name in _HINTS[place] | _OTHERS.get(place, {}):
-            setattr(cls, name, _Missing(name, keyword_hint(place, [name])))
+            setattr(cls, name, _Missing(name, keyword_hint(place, [name]), on_class=on_class))
         cast(Any, cls).__dir__ = present_names
         return cls
 
@@ -201,9 +202,10 @@ def present_names(instance: object) -> list[str]:
 class _Missing:
     """An attribute that raises when it is read. An instance, a subclass or a mixin can still define it."""
 
-    def __init__(self, name: str, hint: str) -> None:
+    def __init__(self, name: str, hint: str, *, on_class: bool = True) -> None:
         self._name = name
         self._hint = hint
+        self._on_class = on_class
         self.__doc__ = f"Not available. {self._hint}"  # `help` lists every name of a class
 
     def __get__(self, instance: object, owner: type) -> Any:
@@ -211,6 +213,8 @@ class _Missing:
         for found in dropwhile(lambda each: each is not self, defined):  # a mixin may come after the class with the hint
             if not isinstance(found, _Missing):
                 return found.__get__(instance, owner) if hasattr(found, "__get__") else found
+        if instance is None and not self._on_class:
+            return self
         # Without `name=None`, the traceback would add a guess such as "Did you mean: 'retry'?".
         raise AttributeError(f"{owner.__name__!r} object has no attribute {self._name!r}. {self._hint}", name=None)
 

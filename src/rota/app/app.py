@@ -143,7 +143,7 @@ def _marking_omitted(method: F) -> F:
     return cast(F, marked)
 
 
-@hint_attributes("app attribute")
+@hint_attributes("app attribute", on_class=False)
 class Rota:
     """A Rota application: declares tasks, enqueues jobs and manages them in one store.
 
