@@ -342,6 +342,11 @@ class Attempt:
         """Give an overdue attempt more time to end."""
         self.deadline = until
 
+    def postpone_deadline(self, seconds: float) -> None:
+        """Leave a wait that is not the task's fault out of its timeout."""
+        if self.deadline is not None and not self.interrupted and self.step_timeout is None:
+            self.deadline += seconds
+
     def time_out(self, step_timeout: StepTimeout) -> None:
         """Move the deadline to now, because a sync step has timed out and cannot be stopped alone."""
         if self.ended is None:

@@ -13,7 +13,7 @@ from weakref import WeakValueDictionary
 
 from rota._utils.clock import monotonic
 from rota._utils.loops import running_loop
-from rota._utils.threads import call_blocking
+from rota._utils.threads import call_blocking, sleep
 from rota.codec import kind_and_message
 from rota.errors import ConfigError, ResourceError, RotaError, StoreError, StoreUnavailable
 from rota.model.control import Abandon, find_job_control
@@ -25,12 +25,12 @@ from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
 from rota.stores.transactions.deferred import Deferred
-from rota.stores.transactions.disconnect import is_from
 from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, session_of, set_marker
 from rota.stores.transactions.turns import Turn
 from rota.stores.transactions.unsupported import watch_unsupported
+from rota.tasks.resources import busy
 from rota.tasks.resources.abort import Abort
-from rota.tasks.resources.kept import is_kept_for_all
+from rota.tasks.resources.kept import kept_for_process, kept_for_thread
 from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
@@ -44,16 +44,11 @@ The time is long because a retry of the sending job would repeat the transaction
 _MAX_REJECTIONS = 8
 """How often a call is tried that the store rejects for an unknown reason. That takes about five seconds."""
 _READ_ONLY = "25006"
-_KEPT_CONNECTION_WAIT = 5.0
-"""Seconds that a transaction waits for a resource's connection, which is longer than an abort takes."""
-_POLL_INTERVAL = 0.01
 
 _ending: ContextVar[object] = ContextVar("rota_ending_transaction", default=None)
 """Marks the context that ends a transaction and then runs the hooks. The work's other threads and tasks have older copies."""
 _by_connection: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
 """The open transactions, by the `id` of their connection."""
-_last_interrupted: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary()
-"""By the `id` of the declaration."""
 
 
 class App(Protocol):
@@ -117,8 +112,8 @@ class OpenTransaction:
         """Run the function up to its `yield`, and find out whether the store can join the transaction."""
         self._may_await = may_await
         try:
-            if (interrupted := _last_interrupted.get(id(self._declared))) is not None:
-                await self._wait_for_kept_connection(interrupted)
+            for each in list(busy.connections):
+                await self._wait_for_kept_connection(each)
             if self._takes_turns():
                 await self._turn.wait(blocking=not may_await)
             if (guard := self._work.guard) is not None:
@@ -138,12 +133,11 @@ class OpenTransaction:
         if not self._takes_turns():
             self._turn.end()
         is_on_sqlite = self._connection is not None and self._connection.system == "sqlite"
-        self._abort = Abort(self.name, self._work.attempt.job, self._watch, is_on_sqlite=is_on_sqlite)
+        self._abort = Abort(self.name, self._declared, self._work.attempt, self._watch, is_on_sqlite=is_on_sqlite)
 
     def interrupt(self) -> None:
         """Abort the transaction unless it ends soon. Any thread may call this."""
         if self._abort is not None:
-            _last_interrupted[id(self._declared)] = self
             self._abort.request()
 
     def is_used_late(self) -> bool:
@@ -190,6 +184,8 @@ class OpenTransaction:
                 self._is_used_late = None
             # An unclosed connection keeps its locks, so drop every reference.
             self.value = self._entered = self._connection = self._savepoint_adapter = None
+            if self._abort is not None:
+                self._abort.close()
             if self._work.guard is not None:
                 await self._work.guard.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
 
@@ -198,27 +194,27 @@ class OpenTransaction:
             return False
         return await self._connection.execute(self._store, keeps_snapshot_steps())
 
-    async def _wait_for_kept_connection(self, interrupted: OpenTransaction) -> None:
-        """Do not call the function while it would get the connection of interrupted work.
+    async def _wait_for_kept_connection(self, interrupted: busy.BusyConnection) -> None:
+        """Do not call the function while it may get the connection of interrupted work.
 
         The job would fail, or with psycopg2 commit that work's writes.
         """
-        if not (is_kept_for_all(interrupted.value) and is_from(interrupted.value, "psycopg", "psycopg2", "asyncpg")):
+        if interrupted.declared is not self._declared or interrupted.attempt is self._work.attempt:
             return
-        would_block_loop = not self._may_await and running_loop() is not None
-        give_up_at = monotonic() + _KEPT_CONNECTION_WAIT
-        while interrupted.value is not None:
-            if would_block_loop or monotonic() >= give_up_at:
-                raise ResourceError(
-                    f"{self.name} cannot begin, because job {interrupted._work.attempt.job.id} was interrupted and still has "
-                    "the connection that a resource keeps: keep a pool in the resource instead"
-                )
+        if not any(each is interrupted.connection for each in kept_for_process() + kept_for_thread()):
+            return  # it belongs to another thread
+        for _ in busy.waiting(interrupted, self._work.attempt):
             if self._may_await:
-                from asyncio import sleep
-
-                await sleep(_POLL_INTERVAL)
+                await sleep(busy.POLL_INTERVAL)
+            elif running_loop() is None:
+                time.sleep(busy.POLL_INTERVAL)  # noqa: ASYNC251  # no event loop runs in this thread
             else:
-                time.sleep(_POLL_INTERVAL)  # noqa: ASYNC251  # no event loop runs in this thread
+                break
+        if interrupted in busy.connections:
+            raise ResourceError(
+                f"{self.name} cannot begin, because job {interrupted.attempt.job.id} was interrupted and still has the "
+                "connection that a resource keeps: keep a pool in the resource instead"
+            )
 
     def _takes_turns(self) -> bool:
         """Return whether the transaction must wait for the other transactions of this process.

@@ -19,9 +19,8 @@ from sqlalchemy.orm import Session
 from rota import Rota, current_job
 from rota.execution.attempt import CANCELLED
 from rota.stores.transactions import cancel, disconnect
-from rota.tasks import transactions
 from rota.tasks.current_job import attempt_of
-from rota.tasks.resources import abort
+from rota.tasks.resources import abort, busy
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_async_engine, an_engine, asyncpg_place, django_alias, on_drivers
 from stores.transactions.test_declared import Work, rows
@@ -293,9 +292,9 @@ def test_djangos_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog)
             connection.close_pool()
 
 
-def test_a_job_waits_a_while_for_a_kept_connection_that_stuck_work_still_has(postgres_shop: Shop, monkeypatch, caplog):
-    monkeypatch.setattr(transactions, "_KEPT_CONNECTION_WAIT", 0.02)
-    shop, app, reply = postgres_shop, postgres_shop.app, threading.Event()
+def test_a_job_waits_for_a_kept_connection_that_interrupted_work_still_has(postgres_shop: Shop, monkeypatch, caplog):
+    monkeypatch.setattr(abort, "_HUNG_AFTER", PATIENCE)
+    shop, app = postgres_shop, postgres_shop.app
     connection = psycopg.connect(shop.url, autocommit=True)
     app.resource(lambda: nullcontext(SimpleNamespace(connection=connection)))
 
@@ -309,19 +308,66 @@ def test_a_job_waits_a_while_for_a_kept_connection_that_stuck_work_still_has(pos
         db.get().execute(shop.order(number))
         if number == 1:
             interrupt()
-            reply.wait(PATIENCE)
-            db.get().execute(shop.order(4))
+            eventually(lambda: any(each.is_wanted for each in list(busy.connections)))
+            db.get().execute(shop.order(3))
 
     with connection, app.beside(concurrency=2):
         pay.enqueue(1)
         eventually(lambda: "is rolled back" in caplog.text)
-        early = pay.enqueue(2)
-        eventually(lambda: early.refresh().status == "failed")
-        monkeypatch.setattr(transactions, "_KEPT_CONNECTION_WAIT", PATIENCE)
-        monkeypatch.setattr(transactions, "time", SimpleNamespace(sleep=lambda _: reply.set()))
-        pay.enqueue(3).wait(PATIENCE)
-    assert rows(shop) == [3]
-    assert "keep a pool" in early.reason
+        pay.enqueue(2).wait(PATIENCE)
+    assert rows(shop) == [2]
+
+
+@pytest.mark.parametrize("in_transaction", [True, False])
+def test_a_resource_can_replace_the_connection_of_a_hung_job(postgres_shop: Shop, in_transaction: bool, monkeypatch, caplog):
+    monkeypatch.setattr(abort, "_HUNG_AFTER", 0)
+    shop, app, reply = postgres_shop, postgres_shop.app, threading.Event()
+    first, second = (psycopg.connect(shop.url, autocommit=True) for _ in range(2))
+    kept = app.resource(lambda: nullcontext({"connection": first}))
+
+    def connect() -> psycopg.Connection:
+        try:
+            kept.get()["connection"].execute("select 1")
+        except psycopg.OperationalError:
+            kept.get()["connection"] = second
+        return kept.get()["connection"]
+
+    @app.transaction
+    def db():
+        with connect().transaction() as transaction:
+            yield transaction.connection
+
+    @app.task(max_attempts=1)
+    def hang() -> None:
+        db.get().execute(shop.order(1))
+        interrupt()
+        reply.wait(PATIENCE)
+
+    @app.task(max_attempts=1)
+    def pay() -> None:
+        (db.get() if in_transaction else connect()).execute(shop.order(2))
+
+    with first, second, app.beside(concurrency=2):
+        hang.enqueue()
+        eventually(lambda: "is rolled back" in caplog.text)
+        pay.enqueue().wait(PATIENCE)
+        reply.set()
+    assert rows(shop) == [2]
+
+
+def test_a_transaction_does_not_initialize_the_thread_local_of_another_resource() -> None:
+    app, threads = Rota("memory://"), []
+
+    class Clients(threading.local):
+        def __init__(self) -> None:
+            threads.append(threading.current_thread())
+
+    app.resource(lambda: nullcontext(Clients()))
+    db = app.transaction(lambda: nullcontext(object()))
+    job = app.task(lambda: db.get() and None, name="pay").enqueue()
+    with app.beside():
+        job.wait(PATIENCE)
+    assert (job.refresh().status, len(threads)) == ("succeeded", 1)
 
 
 def test_the_asyncpg_connection_of_a_resource_is_dropped_if_the_server_is_silent(postgres_shop: Shop, monkeypatch) -> None:

@@ -22,29 +22,35 @@ def register(environment: _Environment) -> None:
 
 def kept_for_thread() -> list[object]:
     """Return what resources keep for the calling thread in a `threading.local`."""
-    kept: list[object] = []
-    for value in _values():
-        if issubclass(type(value), threading.local):
-            kept.extend(vars(value).values())
-    return kept
+    return [each for value in _values() for each in _of_thread(value)]
 
 
 def kept_for_process() -> list[object]:
     """Return the values of the resources, with their items and attributes."""
-    kept: list[object] = []
-    for value in _values():
-        kept.append(value)
-        if issubclass(type(value), dict):
-            kept.extend(dict.values(value))
-        elif issubclass(type(value), list | tuple):
-            kept.extend(value)
-        kept.extend(_attributes(value))
+    return [each for value in _values() for each in _of_process(value)]
+
+
+def kept_by(value: object) -> list[object]:
+    """Return what one resource's value keeps for the process and for the calling thread."""
+    return _of_process(value) + _of_thread(value)
+
+
+def _of_thread(value: object) -> list[object]:
+    kind = type(value)
+    # Reading a `threading.local` runs its `__init__` in this thread, which might open a connection or raise.
+    if issubclass(kind, threading.local) and kind.__init__ is threading.local.__init__:
+        return list(vars(value).values())
+    return []
+
+
+def _of_process(value: object) -> list[object]:
+    kept = [value, *_attributes(value)]
+    members: Any = value
+    if issubclass(type(value), dict):
+        kept.extend(dict.values(members))
+    elif issubclass(type(value), list | tuple):
+        kept.extend(members)
     return kept
-
-
-def is_kept_for_all(connection: object) -> bool:
-    """Return whether a resource gives this connection to every job. An item of a collection may be one of many."""
-    return any(each is connection for value in _values() for each in (value, *_attributes(value)))
 
 
 def _values() -> list[Any]:

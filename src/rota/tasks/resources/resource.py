@@ -15,6 +15,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.options import check_queues
 from rota.tasks.declaration.origin import current_origin
+from rota.tasks.resources import busy
 
 if TYPE_CHECKING:
     from rota.tasks.resources import scope as resource_scope
@@ -85,7 +86,10 @@ class Resource(Generic[T]):
         if self.overrides:
             return self.overrides[-1]
         if self.per != "job":
-            return self.find(self)
+            found = self.find(self)
+            if busy.connections:
+                busy.wait_for_resource(found)
+            return found
         value: T = resource_scope.scope_for(self).get(self)
         return value
 
