@@ -115,6 +115,20 @@ def test_each_step_has_its_own_repeats_with_new_arguments(work: Work) -> None:
 
 
 @PSYCOPG
+def test_a_closure_over_constants_is_repeated_without_the_code_around_it(work: Work) -> None:
+    statements, mails = [DEADLOCK, "select"], []
+
+    @work.app.task(retry=3600)
+    def order(number: int) -> None:
+        mails.append(number)
+        current_job().step("pay", lambda: work.db.get().execute(f"{statements.pop(0)}; {work.shop.order(number)}").rowcount)
+
+    order.enqueue(1)
+    work.app.drain()
+    assert (mails, rows(work.shop)) == ([1], [1])
+
+
+@PSYCOPG
 def test_a_batch_is_not_repeated_against_its_policy(work: Work) -> None:
     calls = []
 

@@ -1,6 +1,7 @@
 """The next attempt of a step never gets what a failed attempt has consumed."""
 
 import asyncio
+import threading
 from functools import partial
 
 import pytest
@@ -45,13 +46,20 @@ CALLS = {
     "default": lambda rows: (lambda rows=rows: load(rows),),
     "partial": lambda rows: (partial(load, rows),),
 }
+LOCKED = Reader([1, 2])
+LOCKED.lock = threading.Lock()
+FRESH_CALLS = {
+    "closure": lambda: (lambda rows=[1, 2]: load(rows),),
+    "method": lambda: (Reader([1, 2]).load,),
+    "method of a global": lambda: (LOCKED.load,),
+}
 
 
 def run_import(app, make_call, **options):
     """Return the finished job, and how often its task function has run."""
     runs = []
 
-    @app.task(keep_result=True, max_attempts=1, **options)
+    @app.task(keep_result=True, **{"max_attempts": 1} | options)
     def restock() -> list[int]:
         runs.append(1)
         return current_job().using(retry=0).step("load", *make_call(iter([1, 2])))
@@ -91,6 +99,46 @@ def test_a_per_job_resource_of_the_task_is_opened_again(app, monkeypatch):
 def test_unchanged_plain_data_needs_no_replay(app):
     job, runs = run_import(app, lambda rows: (load, list(rows)))
     assert (job.result(), runs) == ([1, 2], 1)
+
+
+@pytest.mark.parametrize("kind", FRESH_CALLS)
+def test_inputs_that_a_new_run_would_make_alike_need_no_replay(app, kind):
+    job, runs = run_import(app, lambda _: FRESH_CALLS[kind](), max_attempts=2)
+    assert (job.result(), runs) == ([1, 2], 1)
+
+
+@pytest.mark.parametrize(
+    ("options", "expected_runs"), [({"max_attempts": 1}, 1), ({"max_attempts": 2, "retry": None}, 1), ({"max_attempts": 2}, 2)]
+)
+def test_an_unreadable_object_causes_a_replay_only_if_the_task_may_be_retried(app, options, expected_runs):
+    job, runs = run_import(app, lambda _: (lambda lock: load([1, 2]), threading.Lock()), **options)
+    assert (job.result(), runs) == ([1, 2], expected_runs)
+
+
+@pytest.mark.parametrize("max_attempts", [1, 2])
+def test_an_iterator_deep_inside_an_argument_is_made_again(app, max_attempts):
+    job, _ = run_import(app, lambda rows: (lambda deep: load(deep[0][0].rows), [[Reader(rows)]]), max_attempts=max_attempts)
+    assert job.result() == [1, 2]
+
+
+def test_a_closure_that_has_moved_its_position_is_made_again(app):
+    def make_call(_):
+        offset = 0
+
+        def read() -> list[int]:
+            nonlocal offset
+            rows, offset = [1, 2][offset:], 2
+            return load(rows)
+
+        return (read,)
+
+    job, _ = run_import(app, make_call, max_attempts=2)
+    assert job.result() == [1, 2]
+
+
+def test_a_change_deep_inside_an_object_causes_a_replay(app):
+    job, _ = run_import(app, lambda _: (lambda outer: outer.rows.rows.skip(), Reader(Reader(Pager()))), max_attempts=2)
+    assert job.result() == [1, 2]
 
 
 def test_a_task_that_runs_at_most_once_is_not_replayed_for_an_object(app, caplog):

@@ -36,6 +36,7 @@ from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.legacy_resources import StepResources
 from rota.execution.steps.run import Call, Run, StepFailure
+from rota.execution.steps.snapshot import Lasting
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model import Failure
 from rota.model.control import Halt, Suspend
@@ -89,9 +90,10 @@ class StepAttempts:
         """Whether a call has failed in this run, and the next call must not get the same argument objects."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
+        self._lasting = Lasting(run.attempt.task.function)
         if options is not None:
             call.has_attempts = True
-            inputs.note_state()
+            inputs.note_state(self._lasting)
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
                 run.fail(error)
 
@@ -106,7 +108,7 @@ class StepAttempts:
         if self._needs_new_inputs:
             await self._end_run(last)
         calls_in_this_run = self._call.number
-        if calls_in_this_run and not self._inputs.are_fresh():
+        if calls_in_this_run and not self._inputs.are_fresh(self._lasting):
             log.warning(
                 "job %s (%s): the step %r is called again with the objects of its failed call: "
                 "make any object that a call consumes inside the step's function",
@@ -187,7 +189,7 @@ class StepAttempts:
         if is_last:
             call.failed_attempts = last.number
             return False
-        self._needs_new_inputs = not self._may_reuse_inputs(resources, avoids_replay=not self._is_alone())
+        self._needs_new_inputs = not self._may_reuse_inputs(error, resources, avoids_replay=not self._is_alone())
         return True
 
     async def _repeat(self, error: Exception, resources: StepResources) -> bool:
@@ -205,7 +207,7 @@ class StepAttempts:
         if must_roll_back and run.client.app.eager:
             return False
         # A step with inner steps can be repeated only in a new run, because a run calls each inner step once.
-        if must_roll_back or call.has_inner or not self._may_reuse_inputs(resources):
+        if must_roll_back or call.has_inner or not self._may_reuse_inputs(error, resources):
             if run.attempt.task.at_most_once:
                 return False
             self._needs_new_inputs = True
@@ -220,19 +222,25 @@ class StepAttempts:
                 raise Suspend(0, self._reason(_CONFLICT), rolls_back=must_roll_back)
         return True
 
-    def _may_reuse_inputs(self, resources: StepResources, *, avoids_replay: bool = False) -> bool:
+    def _may_reuse_inputs(self, error: Exception, resources: StepResources, *, avoids_replay: bool = False) -> bool:
         """Return whether the next call may get the same arguments, and the same per-job resources of the task.
 
-        With `avoids_replay`, the inputs need only seem untouched. Otherwise they must be known to be fresh.
+        With `avoids_replay`, or if the task itself would not be retried after this error, the inputs need only seem untouched.
+        Otherwise they must be known to be fresh.
         """
-        if self._run.attempt.task.at_most_once:
+        job, task = self._run.job, self._run.attempt.task
+        if task.at_most_once:
             # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
             return not self._inputs.are_used()
         if resources.own.shared:  # the function has asked for a resource that was opened outside the step
             return False
+        if self._inputs.are_fresh(self._lasting):
+            return True
         if avoids_replay:
             return self._inputs.seem_untouched()
-        return self._inputs.are_fresh()
+        if may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
+            return False
+        return self._inputs.seem_untouched() and not self._inputs.had_iterator()
 
     def _is_alone(self) -> bool:
         """Return whether the task function itself has called this step, and no other call is in progress.

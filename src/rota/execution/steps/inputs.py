@@ -6,19 +6,16 @@ import itertools
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sized
 from contextlib import suppress
-from datetime import date, datetime, time, timedelta
-from decimal import Decimal
 from enum import Enum
 from functools import partial
 from io import IOBase
 from pathlib import PurePath
-from types import FunctionType, ModuleType, NoneType
+from types import FunctionType, MethodType, ModuleType
 from typing import Any
-from uuid import UUID
 
 from rota.codec.steps.arguments import StepArguments
+from rota.execution.steps.snapshot import IMMUTABLE, Lasting, Snapshot, closure_values, instance_dict, is_constant
 
-_IMMUTABLE = (NoneType, bool, int, float, str, bytes, Decimal, UUID, date, datetime, time, timedelta)
 _CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
 _MAX_DEPTH = 20
@@ -38,33 +35,36 @@ class StepInputs:
         self._kwargs = kwargs
         self.arguments = StepArguments(function, args, kwargs)
         """The arguments, with their digest from before the function could change them."""
+        self._closure = closure_values(function)
         self._reached: list[Any] = []
         self._lengths: list[tuple[Sized, int]] = []
+        self._before: Snapshot | None = None
 
-    def note_state(self) -> None:
+    def note_state(self, lasting: Lasting) -> None:
         """Remember the objects that the function can reach, and the lengths of containers. Call this before the function."""
         self._reached = list(self._reachable())
         self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
+        self._before = self._snapshot(lasting)
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
         yield from self._args
         yield from self._kwargs.values()
         yield getattr(self._function, "__self__", None)
-        for cell in getattr(self._function, "__closure__", None) or ():
-            with suppress(ValueError):  # the variable has no value yet
-                yield cell.cell_contents
+        yield from closure_values(self._function)
 
-    def are_fresh(self) -> bool:
-        """Return whether a second call is known to get the same inputs as the first call.
-
-        That needs a module-level function, and arguments that are plain data and unchanged. Any other object may have state
-        that Rota cannot see. A method, or a function defined inside the task, may have such state too.
-        """
-        function = self._function
-        if type(function) is not FunctionType or function.__closure__ or "<locals>" in function.__qualname__:
+    def are_fresh(self, lasting: Lasting) -> bool:
+        """Return whether a second call is known to get the same inputs as a new run of the task would give it."""
+        if self.are_used():
             return False
-        return _are_plain([*self._args, *self._kwargs.values()]) and not self._have_changed()
+        if self._before is not None and self._before.is_complete:
+            return self._before.matches(self._snapshot(lasting))
+        # Without a snapshot, only the digest shows a change, and it covers only plain arguments.
+        return self._has_no_state(lasting) and _are_plain([*self._args, *self._kwargs.values()])
+
+    def had_iterator(self) -> bool:
+        """Return whether the function could reach an iterator that the task has made, at any depth."""
+        return self._before is not None and any(map(_is_consumable, self._before.opaque))
 
     def are_used(self) -> bool:
         """Return whether the function has changed an argument, shrunk a container, or had an iterator such as a file."""
@@ -80,6 +80,21 @@ class StepInputs:
         if self.are_used() or any(len(container) != length for container, length in self._lengths):
             return False
         return list(map(id, self._reachable())) == list(map(id, self._reached))
+
+    def _has_no_state(self, lasting: Lasting) -> bool:
+        """Return whether the function itself has nothing that a call could change and a new run would make again."""
+        function = self._function
+        if type(function) is MethodType:
+            return function.__self__ in lasting
+        if function in lasting:
+            return True
+        if type(function) is not FunctionType or list(map(id, closure_values(function))) != list(map(id, self._closure)):
+            return False
+        values = [*self._closure, *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+        return all(is_constant(each) or each in lasting for each in values)
+
+    def _snapshot(self, lasting: Lasting) -> Snapshot:
+        return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting)
 
     def _reachable(self) -> Iterator[Any]:
         """Yield the function, its objects and its defaults, and their members and attributes."""
@@ -100,10 +115,7 @@ def _members(value: Any) -> list[object]:
         return list(itertools.islice(value, _MAX_VALUES))
     if type(value) is ModuleType:
         return []
-    try:
-        return list(object.__getattribute__(value, "__dict__").values())
-    except (AttributeError, TypeError):
-        return []
+    return list((instance_dict(value) or {}).values())
 
 
 def _is_consumable(value: Any) -> bool:
@@ -127,7 +139,7 @@ def _are_plain(values: list[Any]) -> bool:
                 members += [*value.keys(), *value.values()]
             elif kind in (list, tuple, set, frozenset):
                 members += value
-            elif kind not in _IMMUTABLE and not issubclass(kind, Enum | PurePath):
+            elif kind not in IMMUTABLE and not issubclass(kind, Enum | PurePath):
                 return False
             if count + len(members) > _MAX_VALUES:
                 return False

@@ -20,14 +20,22 @@ def register(environment: _Environment) -> None:
     _environments.add(ref(environment, _environments.discard))
 
 
+def resource_values() -> list[Any]:
+    values: list[Any] = []
+    for reference in list(_environments):
+        if (environment := reference()) is not None:
+            values.extend(environment.values.values())
+    return values
+
+
 def kept_for_thread() -> list[object]:
     """Return what resources keep for the calling thread in a `threading.local`."""
-    return [each for value in _values() for each in _of_thread(value)]
+    return [each for value in resource_values() for each in _of_thread(value)]
 
 
 def kept_for_process() -> list[object]:
     """Return the values of the resources, with their items and attributes."""
-    return [each for value in _values() for each in _of_process(value)]
+    return [each for value in resource_values() for each in _of_process(value)]
 
 
 def kept_by(value: object) -> list[object]:
@@ -51,14 +59,6 @@ def _of_process(value: object) -> list[object]:
     elif issubclass(type(value), list | tuple):
         kept.extend(members)
     return kept
-
-
-def _values() -> list[Any]:
-    values: list[Any] = []
-    for reference in list(_environments):
-        if (environment := reference()) is not None:
-            values.extend(environment.values.values())
-    return values
 
 
 def _attributes(value: Any) -> list[object]:
