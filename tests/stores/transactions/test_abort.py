@@ -7,6 +7,7 @@ import threading
 from contextlib import closing, nullcontext, suppress
 from functools import partial
 from types import SimpleNamespace
+from uuid import uuid4
 
 import asyncpg
 import psycopg
@@ -52,6 +53,18 @@ async def ignore_cancellation() -> None:
 @on_drivers("psycopg, autocommit")
 def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, old_libpq) -> None:
     check_a_running_query_ends(Work(shop, driver, shop.app))
+
+
+def test_an_old_libpq_cancels_a_query_on_a_server_that_has_no_connection_left(postgres_shop: Shop, old_libpq) -> None:
+    role = f"single_{uuid4().hex}"
+    with psycopg.connect(postgres_shop.url, autocommit=True) as admin:
+        admin.execute(f"create role {role} login password 'secret' connection limit 1")
+        try:
+            with closing(psycopg.connect(postgres_shop.url, user=role, password="secret")) as connection:
+                connection.pgconn.send_query(b"select 1")
+                assert cancel.cancel_query(connection)
+        finally:
+            admin.execute(f"drop role {role}")
 
 
 def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) -> None:

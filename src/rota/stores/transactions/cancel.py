@@ -5,6 +5,7 @@ The drivers' `cancel()` holds the GIL until the server replies, so a silent serv
 
 from __future__ import annotations
 
+import re
 import selectors
 import socket
 import sys
@@ -19,6 +20,8 @@ TIMEOUT = 2
 """Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
 ACTIVE = 1
 """libpq's transaction status during a query."""
+_REFUSED_LOGIN = re.compile(r"FATAL: .*(too many c|connection slots are reserved|authentication failed for user)")
+"""How PostgreSQL refuses a login at a connection limit, or with an expired password. libpq gives no SQLSTATE for it."""
 
 
 def cancel_query(connection: Any) -> bool:
@@ -116,7 +119,16 @@ def _login_of(connection: Any) -> dict[str, Any]:
 
 
 def _probe(driver: Any, parameters: dict[str, Any]) -> None:
-    """Raise unless the server runs a query in time. A login is no proof, because a pooler completes a login by itself."""
-    with closing(driver.connect(**parameters | {"connect_timeout": TIMEOUT})) as probe, dropped_if_late(probe):
+    """Raise unless the server runs a query in time, or refuses the login.
+
+    A successful login is no proof, because a pooler completes a login by itself.
+    """
+    try:
+        probe = driver.connect(**parameters | {"connect_timeout": TIMEOUT})
+    except driver.OperationalError as error:
+        if _REFUSED_LOGIN.search(str(error)):
+            return
+        raise
+    with closing(probe), dropped_if_late(probe):
         probe.autocommit = True
         probe.cursor().execute("select 1")
