@@ -186,3 +186,19 @@ def test_a_main_coroutine_that_returns_during_the_shutdown_still_exits_with_143(
         program.has_said("a charge has begun")
         program.send(signal.SIGTERM)
         assert program.ended() == 143
+
+
+@on_sqlite
+@pytest.mark.parametrize("names", [["listen"], ["listen", "charge"]])
+@pytest.mark.slow
+def test_sigterm_runs_the_programs_cleanup_before_it_waits_for_sync_jobs(programs: Programs, names: list[str]) -> None:
+    with Rota(programs.url) as app:
+        jobs = [app.named(name).using(queue="mail").enqueue() for name in names]
+        program = programs.script("cleanup_script.py")
+        program.has_said("the program is ready")
+        program.has_said("a listener has begun")
+        if "charge" in names:
+            program.has_said("a charge has begun")
+        program.send(signal.SIGTERM)
+        assert program.ended() == 143
+        assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}

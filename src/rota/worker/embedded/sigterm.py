@@ -6,11 +6,14 @@ import _thread
 import math
 import signal
 import sys
+import time
+from collections.abc import Collection
 from contextlib import suppress
 from contextvars import Context
 from types import FrameType
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
+from rota._utils.clock import monotonic
 from rota._utils.loops import running_loop
 from rota._utils.os_signals import TERMINATE, StopRequests, acknowledge, repeat, unwind
 from rota.tasks.current_job import running_job
@@ -18,6 +21,19 @@ from rota.worker.embedded.restarter import Restarter
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
+
+_POLL_INTERVAL = 0.02
+_RELEASE_GRACE = 3.0
+"""Seconds beyond the shutdown timeout in which a worker releases its jobs."""
+
+
+class LoopWorker(NamedTuple):
+    """A worker whose async jobs run on the program's event loop."""
+
+    restarter: Restarter
+    shutdown_timeout: float
+    jobs: Collection[object]
+    """The asyncio tasks of the jobs that are running on that loop."""
 
 
 class SigtermHandler:
@@ -31,8 +47,7 @@ class SigtermHandler:
         self._requests = StopRequests()
         self._has_deferred = False
         self._is_exit_due = False
-        self.on_programs_loop: dict[object, tuple[Restarter, float]] = {}
-        """The restarter and the shutdown timeout of each worker whose async jobs run on the program's event loop."""
+        self.on_programs_loop: dict[object, LoopWorker] = {}
 
     @staticmethod
     def acquire() -> SigtermHandler | None:
@@ -51,7 +66,8 @@ class SigtermHandler:
         if not self._requests.accept(number):
             return
         loop = running_loop()
-        if loop is None or not self.on_programs_loop or self._has_deferred:
+        has_async_jobs = any(worker.jobs for worker in self.on_programs_loop.values())
+        if loop is None or not has_async_jobs or self._has_deferred:
             self._exit()
             return
         self._has_deferred = self._is_exit_due = True
@@ -59,13 +75,18 @@ class SigtermHandler:
         _thread.start_new_thread(self._stop_workers_first, (loop,))  # `threading` takes locks that this thread may hold
 
     def _stop_workers_first(self, loop: AbstractEventLoop) -> None:
-        """Let running jobs end, and then exit. An exit from `asyncio.run` would cancel them all at once."""
+        """Let the async jobs end, and then exit. An exit from `asyncio.run` would cancel them all at once.
+
+        The exit does not wait for sync jobs, which may need the program's cleanup in order to end.
+        """
         workers = list(self.on_programs_loop.values())
+        began = monotonic()
         try:
-            for restarter, timeout in workers:
-                restarter.request_stop(timeout)
-            for restarter, timeout in workers:
-                restarter.stop(timeout)
+            for worker in workers:
+                worker.restarter.request_stop(worker.shutdown_timeout)
+            for worker in workers:
+                while worker.jobs and monotonic() < began + worker.shutdown_timeout + _RELEASE_GRACE:
+                    time.sleep(_POLL_INTERVAL)
         finally:
             repeat(TERMINATE)  # only a signal reaches a loop that is blocked or closed
             if not self._is_exit_due:  # checked afterwards, because the main thread may exit at any moment

@@ -29,7 +29,7 @@ from rota.rules.queues.choice import QueuesOption, SlotsOption, choose_queues, s
 from rota.tasks.resources.environment import Environment
 from rota.worker.embedded.console import ConsoleReporter
 from rota.worker.embedded.restarter import Restarter
-from rota.worker.embedded.sigterm import SigtermHandler
+from rota.worker.embedded.sigterm import LoopWorker, SigtermHandler
 from rota.worker.reruns import RerunGuard
 from rota.worker.worker import AppT, Worker
 
@@ -344,7 +344,7 @@ class EmbeddedWorker(Generic[AppT]):
         if self._sigterm_handler is None:
             self._sigterm_handler = SigtermHandler.acquire()
         if self._sigterm_handler is not None and environment is not None and environment.borrowed:
-            self._sigterm_handler.on_programs_loop[self] = (restarter, self._shutdown_timeout)
+            self._sigterm_handler.on_programs_loop[self] = LoopWorker(restarter, self._shutdown_timeout, environment.jobs)
 
     def _uninstall_sigterm(self) -> None:
         if self._sigterm_handler is not None and threading.current_thread() is threading.main_thread():
