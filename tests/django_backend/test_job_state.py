@@ -140,6 +140,28 @@ def test_a_stopped_worker_keeps_no_connection(postgres_server: PostgresServer, f
         python(folder, "-c", SET_UP + STOPPED, DATABASES={"default": database_of(url, CONN_MAX_AGE=None)})
 
 
+SHARED = """
+from django.db import connections
+shared = connections["default"]
+shared.inc_thread_sharing()
+shared.ensure_connection()
+
+@app.task
+def borrow():
+    connections["default"] = shared
+
+with app.beside():
+    borrow.enqueue().wait(60)
+assert shared.connection is not None
+"""
+
+
+@pytest.mark.slow
+def test_a_stopped_worker_leaves_a_shared_connection_open(folder: Path) -> None:
+    database = {"ENGINE": "django.db.backends.sqlite3", "NAME": str(folder / "shared.db"), "CONN_MAX_AGE": None}
+    python(folder, "-c", SET_UP + SHARED, DATABASES={"default": database}, ROTA={"URL": "memory://"})
+
+
 MODELS = """
 from django_tenants.models import DomainMixin, TenantMixin
 

@@ -104,8 +104,11 @@ class DjangoSurroundings(Surroundings):
                     log.exception("the connections of the async hooks of job %s (%s) were not closed", job.id, job.task)
 
     def thread_ends(self) -> None:
-        with suppress(Error):  # the server closes a connection that is broken
-            connections.close_all()
+        for connection in connections.all(initialized_only=True):
+            if connection.allow_thread_sharing:  # another thread has lent it, and may still use it
+                continue
+            with suppress(Error):  # the server closes a connection that is broken
+                connection.close()
 
     def caller(self) -> Caller:
         tenants = active_tenants()
