@@ -30,7 +30,7 @@ from rota.stores.transactions.turns import Turn
 from rota.stores.transactions.unsupported import watch_unsupported
 from rota.tasks.resources import busy
 from rota.tasks.resources.abort import Abort
-from rota.tasks.resources.kept import kept_for_process, kept_for_thread
+from rota.tasks.resources.kept import BusyConnection, busy_connections, kept_for_process, kept_for_thread
 from rota.tasks.resources.shared_loop import run_sharing_loop
 from rota.tasks.resources.work import Declared, Entered, Record, Work, too_late
 
@@ -112,7 +112,7 @@ class OpenTransaction:
         """Run the function up to its `yield`, and find out whether the store can join the transaction."""
         self._may_await = may_await
         try:
-            for each in list(busy.connections):
+            for each in list(busy_connections):
                 await self._wait_for_kept_connection(each)
             if self._takes_turns():
                 await self._turn.wait(blocking=not may_await)
@@ -194,7 +194,7 @@ class OpenTransaction:
             return False
         return await self._connection.execute(self._store, keeps_snapshot_steps())
 
-    async def _wait_for_kept_connection(self, interrupted: busy.BusyConnection) -> None:
+    async def _wait_for_kept_connection(self, interrupted: BusyConnection) -> None:
         """Do not call the function while it may get the connection of interrupted work.
 
         The job would fail, or with psycopg2 commit that work's writes.
@@ -210,7 +210,7 @@ class OpenTransaction:
                 time.sleep(busy.POLL_INTERVAL)  # noqa: ASYNC251  # no event loop runs in this thread
             else:
                 break
-        if interrupted in busy.connections:
+        if interrupted in busy_connections:
             raise ResourceError(
                 f"{self.name} cannot begin, because job {interrupted.attempt.job.id} was interrupted and still has the "
                 "connection that a resource keeps: keep a pool in the resource instead"

@@ -21,7 +21,8 @@ from rota import Rota, current_job
 from rota.execution.attempt import CANCELLED
 from rota.stores.transactions import cancel, disconnect
 from rota.tasks.current_job import attempt_of
-from rota.tasks.resources import abort, busy
+from rota.tasks.resources import abort
+from rota.tasks.resources.kept import busy_connections
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_async_engine, an_engine, asyncpg_place, django_alias, on_drivers
 from stores.transactions.test_declared import Work, rows
@@ -321,7 +322,7 @@ def test_a_job_waits_for_a_kept_connection_that_interrupted_work_still_has(postg
         db.get().execute(shop.order(number))
         if number == 1:
             interrupt()
-            eventually(lambda: any(each.is_wanted for each in list(busy.connections)))
+            eventually(lambda: any(each.is_wanted for each in list(busy_connections)))
             db.get().execute(shop.order(3))
 
     with connection, app.beside(concurrency=2):

@@ -13,8 +13,7 @@ from rota._utils.loops import running_loop
 from rota.errors import ResourceError
 from rota.stores.transactions.adapter import Watch
 from rota.stores.transactions.disconnect import enlarge_pool, is_from, roll_back
-from rota.tasks.resources import busy
-from rota.tasks.resources.kept import kept_for_process, kept_for_thread
+from rota.tasks.resources.kept import BusyConnection, busy_connections, kept_for_process, kept_for_thread
 from rota.tasks.resources.work import Owner
 
 log = logging.getLogger("rota")
@@ -32,7 +31,7 @@ class Abort:
     def __init__(self, name: str, declared: object, attempt: Owner, watch: Watch, *, is_on_sqlite: bool) -> None:
         self._name = name
         self._job = attempt.job
-        self._busy = busy.BusyConnection(watch.driver_connection(), attempt, declared)
+        self._busy = BusyConnection(watch.driver_connection(), attempt, declared)
         self._watch: Watch | None = watch
         self._is_on_sqlite = is_on_sqlite
         self._loop = running_loop()
@@ -46,9 +45,9 @@ class Abort:
     def request(self) -> None:
         """Abort the transaction after a grace period, without blocking. Any thread may call this."""
         if self._is_kept() and not self._is_done:
-            busy.connections.add(self._busy)
+            busy_connections.add(self._busy)
             if self._busy.connection is None:  # `close` has run meanwhile
-                busy.connections.discard(self._busy)
+                busy_connections.discard(self._busy)
         try:
             threading.Thread(target=self._run_after_grace, name="rota-abort", daemon=True).start()
         except RuntimeError:  # the process has no thread left
@@ -79,7 +78,7 @@ class Abort:
     def close(self) -> None:
         """Note that the transaction's function has ended, so that other work may have the connection."""
         self._busy.connection = None
-        busy.connections.discard(self._busy)
+        busy_connections.discard(self._busy)
 
     def _is_kept(self) -> bool:
         connection = self._busy.connection
@@ -123,7 +122,7 @@ class Abort:
         if not watch.abort(self._refuse, self._undo):
             self._log_blocked()
             return
-        busy.connections.discard(self._busy)
+        busy_connections.discard(self._busy)
         enlarge_pool(connection, self._loop, self._undo)
         log.warning("job %s (%s) was interrupted, so %s is disconnected", self._job.id, self._job.task, self._name)
 

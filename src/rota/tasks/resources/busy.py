@@ -8,14 +8,12 @@ from __future__ import annotations
 
 import time
 from collections.abc import Iterator
-from dataclasses import dataclass
 from typing import Protocol, runtime_checkable
 
 from rota._utils.clock import monotonic
 from rota._utils.loops import running_loop
 from rota.tasks.current_job import attempt_of, running_job
-from rota.tasks.resources.kept import kept_by
-from rota.tasks.resources.work import Owner
+from rota.tasks.resources.kept import BusyConnection, busy_connections, kept_by
 
 POLL_INTERVAL = 0.01
 _MAX_WAIT = 15.0
@@ -27,27 +25,12 @@ class _Timed(Protocol):
     def postpone_deadline(self, seconds: float) -> None: ...
 
 
-@dataclass(eq=False)
-class BusyConnection:
-    """A kept connection, from the interruption until its transaction's function has ended or the connection is dropped."""
-
-    connection: object
-    attempt: Owner
-    declared: object
-    """The `@app.transaction` that has yielded the connection."""
-    is_wanted: bool = False
-    """Whether other work has asked for the connection."""
-
-
-connections: set[BusyConnection] = set()
-
-
 def waiting(busy: BusyConnection, attempt: object) -> Iterator[None]:
     """Yield while `attempt` must wait, and the caller sleeps each time. The wait does not count toward the job's timeout."""
     busy.is_wanted = True
     last = monotonic()
     give_up_at = last + _MAX_WAIT
-    while busy in connections and last < give_up_at:
+    while busy in busy_connections and last < give_up_at:
         yield
         now = monotonic()
         if isinstance(attempt, _Timed):
@@ -62,7 +45,7 @@ def wait_for_resource(value: object) -> None:
         return
     attempt: object = attempt_of(job)
     kept = kept_by(value)
-    for busy in list(connections):
+    for busy in list(busy_connections):
         if busy.attempt is attempt or not any(each is busy.connection for each in kept):
             continue
         busy.is_wanted = True

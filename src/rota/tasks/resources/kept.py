@@ -4,8 +4,24 @@ from __future__ import annotations
 
 import threading
 from contextlib import suppress
-from typing import Any, Protocol
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Protocol
 from weakref import ref
+
+if TYPE_CHECKING:
+    from rota.tasks.resources.work import Owner
+
+
+@dataclass(eq=False)
+class BusyConnection:
+    """A kept connection, from the interruption until its transaction's function has ended or the connection is dropped."""
+
+    connection: object
+    attempt: Owner
+    declared: object
+    """The `@app.transaction` that has yielded the connection."""
+    is_wanted: bool = False
+    """Whether other work has asked for the connection."""
 
 
 class _Environment(Protocol):
@@ -14,6 +30,8 @@ class _Environment(Protocol):
 
 _environments: set[ref[_Environment]] = set()
 """Unlike a `WeakSet`, a plain set can be copied while another thread adds to it."""
+busy_connections: set[BusyConnection] = set()
+"""The kept connections that interrupted work still has."""
 
 
 def register(environment: _Environment) -> None:

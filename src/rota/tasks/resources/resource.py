@@ -15,11 +15,13 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.rules.options import check_queues
 from rota.tasks.declaration.origin import current_origin
-from rota.tasks.resources import busy
+from rota.tasks.resources.kept import busy_connections
 
 if TYPE_CHECKING:
+    from rota.tasks.resources import busy
     from rota.tasks.resources import scope as resource_scope
 else:
+    busy = LazyModule("rota.tasks.resources.busy")
     resource_scope = LazyModule("rota.tasks.resources.scope")
 
 T = TypeVar("T")
@@ -87,7 +89,7 @@ class Resource(Generic[T]):
             return self.overrides[-1]
         if self.per != "job":
             found = self.find(self)
-            if busy.connections:
+            if busy_connections:
                 busy.wait_for_resource(found)
             return found
         value: T = resource_scope.scope_for(self).get(self)
