@@ -136,8 +136,12 @@ def test_a_closure_that_has_moved_its_position_is_made_again(app):
     assert job.result() == [1, 2]
 
 
-def test_a_change_deep_inside_an_object_causes_a_replay(app):
-    job, _ = run_import(app, lambda _: (lambda outer: outer.rows.rows.skip(), Reader(Reader(Pager()))), max_attempts=2)
+@pytest.mark.parametrize("max_attempts", [1, 2])
+def test_a_change_deep_inside_an_object_causes_a_replay(app, max_attempts):
+    def make_call(_):
+        return lambda outer: outer.rows.rows.skip(), Reader(Reader(Pager()))
+
+    job, _ = run_import(app, make_call, max_attempts=max_attempts)
     assert job.result() == [1, 2]
 
 

@@ -236,11 +236,9 @@ class StepAttempts:
             return False
         if self._inputs.are_fresh(self._lasting):
             return True
-        if avoids_replay:
-            return self._inputs.seem_untouched()
-        if may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
-            return False
-        return self._inputs.seem_untouched() and not self._inputs.had_iterator()
+        if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
+            return self._inputs.seem_untouched(self._lasting)
+        return False
 
     def _is_alone(self) -> bool:
         """Return whether the task function itself has called this step, and no other call is in progress.

@@ -62,22 +62,23 @@ class StepInputs:
         # Without a snapshot, only the digest shows a change, and it covers only plain arguments.
         return self._has_no_state(lasting) and _are_plain([*self._args, *self._kwargs.values()])
 
-    def had_iterator(self) -> bool:
-        """Return whether the function could reach an iterator that the task has made, at any depth."""
-        return self._before is not None and any(map(_is_consumable, self._before.opaque))
-
     def are_used(self) -> bool:
         """Return whether the function has changed an argument, shrunk a container, or had an iterator such as a file."""
         if self._have_changed() or any(len(container) < length for container, length in self._lengths):
             return True
         return any(map(_is_consumable, self._reachable()))
 
-    def seem_untouched(self) -> bool:
+    def seem_untouched(self, lasting: Lasting) -> bool:
         """Return whether the inputs are unused, no container has grown, and no variable or attribute has been reassigned.
 
-        A reassigned value may be a position in the input, such as the offset of a pager.
+        A reassigned value may be a position in the input, such as the offset of a pager. The objects that the task has made
+        are compared at any depth, as far as their state can be read.
         """
         if self.are_used() or any(len(container) != length for container, length in self._lengths):
+            return False
+        if self._before is None or any(map(_is_consumable, self._before.opaque)):
+            return False
+        if not self._before.matches(self._snapshot(lasting)):
             return False
         return list(map(id, self._reachable())) == list(map(id, self._reached))
 

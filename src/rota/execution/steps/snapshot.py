@@ -114,7 +114,7 @@ def _is_declared_in_module(function: FunctionType) -> bool:
     """Return whether this is a module's function or a class's method, and not a wrapper that only has the name of one."""
     if "<locals>" in function.__qualname__:
         return False
-    if not function.__closure__ or function.__code__.co_freevars == ("__class__",):  # a method that calls `super()`
+    if all(issubclass(type(each), type) for each in closure_values(function)):  # `super()` makes a method close over its class
         return True
     variables = getattr(inspect.unwrap(function), "__globals__", {})
     return variables.get(function.__name__) is function
