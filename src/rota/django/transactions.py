@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, TypeVar
+from typing import Any, TypeVar, cast
 
 from django.db import connections
 
@@ -129,7 +129,7 @@ class _ProjectClient(Client):
             if isinstance(store, SqlStore):
                 with suppress(WrongDatabase, NotSupported):
                     checked_dialect(store, sync_adapter(connection, "enqueue"))
-                    return JoinedStore(store, lambda: connection, None)
+                    return cast(Store, JoinedStore(store, lambda: connection, None))
         return super().store_in_transaction()
 
     def defaults(self, name: str, connection: object = None) -> Options:

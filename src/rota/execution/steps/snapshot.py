@@ -122,7 +122,7 @@ def _is_declared_in_module(function: FunctionType) -> bool:
 
 def _members(value: Any) -> list[object] | None:
     """Return the objects that make up the state of a value, or `None` if it may have state that cannot be read."""
-    kind = type(value)
+    kind: Any = type(value)
     if kind is dict:
         return [*value.keys(), *value.values()] if len(value) <= _MAX_VALUES else None
     if kind in _COLLECTIONS:
