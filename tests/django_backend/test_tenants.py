@@ -479,6 +479,20 @@ assert run_until(1) == [], "the commit has recorded the first tenant"
 """)
 
 
+def test_a_new_tenants_transaction_looks_it_up_only_once(run: Callable[[str], str]) -> None:
+    run("""
+from django.test.utils import CaptureQueriesContext
+from django_tenants.utils import tenant_context
+
+tenants.instrument()
+with tenant_context(Client.objects.get(schema_name="acme")), CaptureQueriesContext(connection) as queries, transaction.atomic():
+    note.enqueue("first")
+    lookups = sum("rota_metrics" in query["sql"] for query in queries)
+    note.enqueue("second")
+    assert sum("rota_metrics" in query["sql"] for query in queries) == lookups > 0
+""")
+
+
 def test_the_public_schema_lists_schedules_under_the_names_that_it_gave(run: Callable[[str], str]) -> None:
     run("""
 tenants.instrument()

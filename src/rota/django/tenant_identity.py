@@ -108,11 +108,17 @@ class Identities:
         connection = tenant_connection()
         if not connection.in_atomic_block or sandbox.active():
             return first_tenant(self._app.store, name, id, self._app.now())
+        if any(self._records(callback, name, id) for _, callback, *_ in connection.run_on_commit):
+            return None
         with transaction.atomic(connection.alias):  # a refusal must not abort the caller's transaction
             first = recorded_tenant(self._app._client.store_in_transaction(), name)
         if first is None:
             connection.on_commit(partial(self._record, name, id))
         return first
+
+    def _records(self, callback: object, name: str, id: str) -> bool:
+        """Return whether an `on_commit` callback will record this tenant."""
+        return isinstance(callback, partial) and callback.func == self._record and callback.args == (name, id)
 
     def _record(self, name: str, id: str) -> None:
         # After an error, the tenant's next call or its first job records it.
