@@ -100,6 +100,18 @@ def test_cancelling_a_superseded_job_does_not_read_all_its_successors(app, caplo
     assert 0 < len(read) < 10
 
 
+def test_cancelling_a_job_whose_successor_has_succeeded_does_not_name_a_later_call(app, caplog):
+    reindex = declare(app, retry=60)
+    jobs = []
+    for version in range(10):
+        jobs.append(reindex.enqueue(version, is_down=version < 9))
+        drain_through(app, seconds=10)
+    reindex.enqueue(10)
+    caplog.clear()
+    jobs[0].cancel()
+    assert (jobs[-1].refresh().status, caplog.messages) == ("succeeded", [])
+
+
 def test_a_retry_of_an_older_job_that_has_succeeded_warns(app, caplog):
     reindex = declare(app)
     first = reindex.enqueue(1)

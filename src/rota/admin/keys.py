@@ -68,25 +68,26 @@ def holder_of(store: Store, task: str, key: str | None) -> JobRow | None:
 
 def later_call(store: Store, job: JobRow) -> JobRow | None:
     """Return a debounced job with this job's key and newer arguments. Jobs that were cancelled before starting are ignored."""
+    return next((row for row in _later_calls(store, job) if row.state is not State.CANCELLED or row.claim > 0), None)
+
+
+def _later_calls(store: Store, job: JobRow) -> list[JobRow]:
+    """Return the debounced jobs that came after this job, among the `_NEWEST` of its key. The highest id comes first."""
     if job.debounce_key is None:
-        return None
-    for row in store.find(Filter(task=job.task, key=job.debounce_key), _NEWEST):
-        if row.state is State.CANCELLED and row.claim == 0:
-            continue
-        if row.debounce_key is not None and (row.created_at, row.id) > (job.created_at, job.id):
-            return row
-    return None
+        return []
+    newest = store.find(Filter(task=job.task, key=job.debounce_key), _NEWEST)
+    return [row for row in newest if row.debounce_key is not None and (row.created_at, row.id) > (job.created_at, job.id)]
 
 
 def last_successor(store: Store, job: JobRow) -> JobRow:
     """Return the job that does this job's work, which is the job itself unless it was superseded.
 
-    After `_MAX_SUCCESSORS` superseded jobs, the latest call with the key stands for the rest.
+    After `_MAX_SUCCESSORS` superseded jobs, this takes the first of the key's newest calls that was not superseded.
     """
     followed = 0
     while job.superseded_by is not None:
         if followed == _MAX_SUCCESSORS:
-            return later_call(store, job) or job
+            return next((row for row in reversed(_later_calls(store, job)) if row.superseded_by is None), job)
         found = store.get([job.superseded_by])
         if not found:
             break
