@@ -56,12 +56,14 @@ def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, ol
     check_a_running_query_ends(Work(shop, driver, shop.app))
 
 
-def test_an_old_libpq_cancels_a_query_on_a_server_that_has_no_connection_left(postgres_shop: Shop, old_libpq) -> None:
+@pytest.mark.parametrize("refusal", ["connection limit 1", "nologin"])
+def test_an_old_libpq_cancels_a_query_on_a_server_that_refuses_a_login(postgres_shop: Shop, old_libpq, refusal) -> None:
     role = f"single_{uuid4().hex}"
     with psycopg.connect(postgres_shop.url, autocommit=True) as admin:
-        admin.execute(f"create role {role} login password 'secret' connection limit 1")
+        admin.execute(f"create role {role} login password 'secret'")
         try:
             with closing(psycopg.connect(postgres_shop.url, user=role, password="secret")) as connection:
+                admin.execute(f"alter role {role} {refusal}")
                 connection.pgconn.send_query(b"select 1")
                 assert cancel.cancel_query(connection)
         finally:

@@ -20,8 +20,14 @@ TIMEOUT = 2
 """Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
 ACTIVE = 1
 """libpq's transaction status during a query."""
-_REFUSED_LOGIN = re.compile(r"FATAL: .*(too many c|connection slots are reserved|authentication failed for user)")
-"""How PostgreSQL refuses a login at a connection limit, or with an expired password. libpq gives no SQLSTATE for it."""
+_REFUSED_LOGIN = re.compile(
+    r"FATAL: .*(too many c|connection slots are reserved|authentication failed for user"
+    r"|is not permitted to log in|is not currently accepting connections)"
+)
+"""How PostgreSQL refuses a login at a connection limit, with an expired password, or for a closed role or database.
+
+libpq gives no SQLSTATE for it.
+"""
 
 
 def cancel_query(connection: Any) -> bool:
