@@ -1,8 +1,10 @@
 """The next attempt of a step never gets what a failed attempt has consumed."""
 
 import asyncio
+import itertools
 import threading
 from functools import partial
+from unittest.mock import MagicMock
 
 import pytest
 
@@ -48,7 +50,30 @@ CALLS = {
 }
 LOCKED = Reader([1, 2])
 LOCKED.lock = threading.Lock()
+
+
+class Remote:
+    """Like a method of `xmlrpc.client.ServerProxy`, it invents the attributes of a function."""
+
+    def __getattr__(self, name):
+        return Remote() if name in ("__closure__", "__defaults__") else object.__getattribute__(self, name)
+
+    def __call__(self) -> list[int]:
+        return load([1, 2])
+
+
+class Unhashable(type):
+    __hash__ = None
+
+
+class Model(metaclass=Unhashable):
+    pass
+
+
 FRESH_CALLS = {
+    "proxy": lambda: (Remote(),),
+    "mock": lambda: (lambda gateway: load([1, 2]), MagicMock()),
+    "unhashable class": lambda: (lambda model: load([1, 2]), Model()),
     "closure": lambda: (lambda rows=[1, 2]: load(rows),),
     "method": lambda: (Reader([1, 2]).load,),
     "method of a global": lambda: (LOCKED.load,),
@@ -255,3 +280,44 @@ def test_a_retry_whose_objects_are_intact_does_not_wait_for_another_branch(app):
     job = restock.enqueue()
     app.drain()
     assert job.refresh().status == "succeeded"
+
+
+def test_a_semaphore_that_another_branch_takes_causes_no_replay(app):
+    runs = []
+
+    @app.task(max_attempts=1)
+    async def restock() -> None:
+        runs.append(1)
+        assert runs == [1]
+        job, semaphore = current_job(), asyncio.Semaphore(2)
+        is_called, is_taken = asyncio.Event(), asyncio.Event()
+
+        async def fetch() -> None:
+            is_called.set()
+            await is_taken.wait()
+            async with semaphore:
+                load([])
+
+        async def take() -> None:
+            await is_called.wait()
+            await semaphore.acquire()
+            is_taken.set()
+
+        await asyncio.gather(job.using(max_attempts=2, retry=0).astep("fetch", fetch), job.astep("take", take))
+
+    job = restock.enqueue()
+    app.drain()
+    assert (job.refresh().status, runs) == ("succeeded", [1])
+
+
+def test_another_thread_may_change_an_argument_while_it_is_read(app, monkeypatch):
+    cache, islice = {}, itertools.islice
+
+    def islice_and_change(*args):
+        items = islice(*args)
+        cache[len(cache)] = 1
+        return items
+
+    monkeypatch.setattr(itertools, "islice", islice_and_change)
+    job, _ = run_import(app, lambda _: (lambda cache: [1, 2], cache))
+    assert job.result() == [1, 2]

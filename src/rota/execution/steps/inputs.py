@@ -4,17 +4,25 @@ from __future__ import annotations
 
 import itertools
 from collections import deque
-from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sized
+from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Mapping, Sized
 from contextlib import suppress
 from enum import Enum
 from functools import partial
 from io import IOBase
 from pathlib import PurePath
-from types import FunctionType, MethodType, ModuleType
+from types import FunctionType, MethodType
 from typing import Any
 
 from rota.codec.steps.arguments import StepArguments
-from rota.execution.steps.snapshot import IMMUTABLE, Lasting, Snapshot, closure_values, instance_dict, is_constant
+from rota.execution.steps.snapshot import (
+    IMMUTABLE,
+    Lasting,
+    Snapshot,
+    closure_values,
+    instance_dict,
+    is_constant,
+    plain_function,
+)
 
 _CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
@@ -99,8 +107,9 @@ class StepInputs:
 
     def _reachable(self) -> Iterator[Any]:
         """Yield the function, its objects and its defaults, and their members and attributes."""
-        defaults = getattr(self._function, "__defaults__", None) or ()
-        for each in (self._function, *self.objects(), *defaults):
+        function = plain_function(self._function)
+        defaults = None if function is None else function.__defaults__
+        for each in (self._function, *self.objects(), *(defaults or ())):
             yield each
             yield from _members(each)
 
@@ -110,22 +119,26 @@ class StepInputs:
 
 def _members(value: Any) -> list[object]:
     """Return the items of a container or the attributes of an object, without running any of its code."""
-    if type(value) is dict:
-        return list(itertools.islice(value.values(), _MAX_VALUES))
     if type(value) in _CONTAINERS:
-        return list(itertools.islice(value, _MAX_VALUES))
-    if type(value) is ModuleType:
+        items = value.values() if type(value) is dict else value
+        try:
+            return list(itertools.islice(items, _MAX_VALUES))
+        except RuntimeError:  # another thread has changed the container, which it cannot do during a whole copy
+            return list(items)[:_MAX_VALUES]
+    if is_constant(value):
         return []
     return list((instance_dict(value) or {}).values())
 
 
 def _is_consumable(value: Any) -> bool:
     kind = type(value)
+    # `count` and `cycle` never run out. The checks below raise for a class that has no hash.
+    if is_constant(value) or kind in (itertools.count, itertools.cycle) or not isinstance(kind, Hashable):
+        return False
     if issubclass(kind, IOBase):
-        with suppress(ValueError):  # it is closed
+        with suppress(Exception):  # it is closed, or its class does not support the question
             return bool(value.readable())
-    # `count` and `cycle` never run out.
-    return issubclass(kind, Iterator | AsyncIterator) and kind not in (itertools.count, itertools.cycle)
+    return issubclass(kind, Iterator | AsyncIterator)
 
 
 def _are_plain(values: list[Any]) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections import deque
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
 from decimal import Decimal
@@ -23,6 +23,8 @@ _MAX_VALUES = 1_000
 """Bounds the cost of a snapshot, which every call of a step with retries pays."""
 IMMUTABLE = (str, int, float, NoneType, bool, bytes, Decimal, UUID, date, datetime, time, timedelta)
 _NOT_INPUTS = (Enum, PurePath, ModuleType, CurrentJob, logging.Logger)
+_NOT_INPUT_MODULES = ("asyncio.locks", "unittest.mock")
+"""Other branches change a semaphore during the call, and a `MagicMock` only looks like an iterator."""
 _COLLECTIONS = (list, tuple, set, frozenset, deque)
 
 
@@ -87,15 +89,29 @@ class Snapshot:
 
 def is_constant(value: object) -> bool:
     """Return whether a call cannot use this value up."""
-    return type(value) in IMMUTABLE or issubclass(type(value), _NOT_INPUTS)
+    kind = type(value)
+    if kind in IMMUTABLE:
+        return True
+    if isinstance(kind, Hashable) and issubclass(kind, _NOT_INPUTS):  # `issubclass` may hash the class
+        return True
+    return any(base.__module__ in _NOT_INPUT_MODULES for base in kind.__mro__)
 
 
 def closure_values(function: object) -> list[object]:
+    if (plain := plain_function(function)) is None:
+        return []
     values = []
-    for cell in getattr(function, "__closure__", None) or ():
+    for cell in plain.__closure__ or ():
         with suppress(ValueError):  # the variable has no value yet
             values.append(cell.cell_contents)
     return values
+
+
+def plain_function(function: object) -> FunctionType | None:
+    """Return the Python function of a function or method. Another callable, such as an RPC proxy, may invent any attribute."""
+    if type(function) is MethodType:
+        function = function.__func__
+    return function if type(function) is FunctionType else None
 
 
 def instance_dict(value: object) -> dict[str, object] | None:
