@@ -3,6 +3,8 @@
 import asyncio
 import itertools
 import threading
+from collections import defaultdict
+from dataclasses import dataclass
 from functools import partial
 from unittest.mock import MagicMock
 
@@ -170,6 +172,30 @@ def test_a_change_deep_inside_an_object_causes_a_replay(app, max_attempts):
     assert job.result() == [1, 2]
 
 
+@dataclass(slots=True)
+class Cursor:
+    offset: int = 0
+
+
+@pytest.mark.parametrize("kind", ["slots", "defaultdict"])
+def test_a_position_outside_an_instance_dict_causes_a_replay(app, kind):
+    def make_call(_):
+        cursor, offsets = Cursor(), defaultdict(int)
+
+        def read() -> list[int]:
+            rows = [1, 2][cursor.offset + offsets.get("rows", 0) :]
+            if kind == "slots":
+                cursor.offset = 1
+            else:
+                offsets["rows"] += 1
+            return load(rows)
+
+        return (read,)
+
+    job, _ = run_import(app, make_call)
+    assert job.result() == [1, 2]
+
+
 def test_a_task_that_runs_at_most_once_is_not_replayed_for_an_object(app, caplog):
     job, runs = run_import(app, lambda _: (load, range(1, 3)), at_most_once=True)
     assert (job.result(), runs) == ([1, 2], 1)
@@ -308,6 +334,30 @@ def test_a_semaphore_that_another_branch_takes_causes_no_replay(app):
     job = restock.enqueue()
     app.drain()
     assert (job.refresh().status, runs) == ("succeeded", [1])
+
+
+def test_a_retry_keeps_what_another_branch_has_added_to_a_list(app):
+    @app.task(keep_result=True)
+    async def restock() -> list[int]:
+        job, rows = current_job(), []
+        is_called, is_added = asyncio.Event(), asyncio.Event()
+
+        async def fetch() -> None:
+            is_called.set()
+            await is_added.wait()
+            rows.extend(load([2]))
+
+        async def add() -> None:
+            await is_called.wait()
+            rows.append(1)
+            is_added.set()
+
+        await asyncio.gather(job.using(retry=0).astep("fetch", fetch), job.astep("add", add))
+        return rows
+
+    job = restock.enqueue()
+    app.drain()
+    assert job.refresh().result() == [1, 2]
 
 
 def test_another_thread_may_change_an_argument_while_it_is_read(app, monkeypatch):

@@ -236,6 +236,8 @@ class StepAttempts:
             return False
         if self._inputs.are_fresh(self._lasting):
             return True
+        if self._call.flow is not self._run.attempt.thread_or_task and self._inputs.have_only_grown():
+            return True  # other branches may collect their results there, and a replay would skip their saved steps
         if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
             return self._inputs.seem_untouched(self._lasting)
         return False

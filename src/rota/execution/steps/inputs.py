@@ -72,9 +72,11 @@ class StepInputs:
 
     def are_used(self) -> bool:
         """Return whether the function has changed an argument, shrunk a container, or had an iterator such as a file."""
-        if self._have_changed() or any(len(container) < length for container, length in self._lengths):
-            return True
-        return any(map(_is_consumable, self._reachable()))
+        return self._have_changed() or self._are_consumed()
+
+    def have_only_grown(self) -> bool:
+        """Return whether a container has got more items, while none has shrunk and the function has had no iterator."""
+        return any(len(container) > length for container, length in self._lengths) and not self._are_consumed()
 
     def seem_untouched(self, lasting: Lasting) -> bool:
         """Return whether the inputs are unused, no container has grown, and no variable or attribute has been reassigned.
@@ -89,6 +91,10 @@ class StepInputs:
         if not self._before.matches(self._snapshot(lasting)):
             return False
         return list(map(id, self._reachable())) == list(map(id, self._reached))
+
+    def _are_consumed(self) -> bool:
+        has_shrunk = any(len(container) < length for container, length in self._lengths)
+        return has_shrunk or any(map(_is_consumable, self._reachable()))
 
     def _has_no_state(self, lasting: Lasting) -> bool:
         """Return whether the function itself has nothing that a call could change and a new run would make again."""

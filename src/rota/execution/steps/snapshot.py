@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import inspect
 import logging
-from collections import deque
+from collections import defaultdict, deque
 from collections.abc import Callable, Hashable, Iterable
 from contextlib import suppress
 from datetime import date, datetime, time, timedelta
@@ -139,7 +139,7 @@ def _is_declared_in_module(function: FunctionType) -> bool:
 def _members(value: Any) -> list[object] | None:
     """Return the objects that make up the state of a value, or `None` if it may have state that cannot be read."""
     kind: Any = type(value)
-    if kind is dict:
+    if kind is dict or kind is defaultdict:
         return [*value.keys(), *value.values()] if len(value) <= _MAX_VALUES else None
     if kind in _COLLECTIONS:
         return list(value) if len(value) <= _MAX_VALUES else None
@@ -149,8 +149,22 @@ def _members(value: Any) -> list[object] | None:
         return [value.__self__, value.__func__]
     if kind is BuiltinMethodType:
         return [value.__self__]
-    has_slots = any(vars(base).get("__slots__") for base in kind.__mro__)
-    if kind.__new__ is not object.__new__ or has_slots:
+    if kind.__new__ is not object.__new__:
         return None
     variables = instance_dict(value)
-    return None if variables is None else [kind, variables]
+    slots = _slot_values(value)
+    if variables is None and not slots:
+        return None
+    return [kind, variables, *slots]
+
+
+def _slot_values(value: object) -> list[object]:
+    values = []
+    for base in type(value).__mro__:
+        if "__slots__" not in vars(base):
+            continue
+        for descriptor in list(vars(base).values()):
+            if type(descriptor) is MemberDescriptorType:
+                with suppress(AttributeError):  # the slot has no value
+                    values.append(descriptor.__get__(value))
+    return values
