@@ -22,6 +22,7 @@ LIBRARIES = (
     "freezegun",
     "time-machine",
     "aiosqlite",
+    "asyncpg",
     "fastapi",
     "flask",
     "markupsafe",

@@ -12,14 +12,14 @@ from rota.tasks.resources.scope import _warn_of_early_enqueue
 
 
 @pytest.fixture
-def shop(store_url):
+def shop(jobs_db):
     """An app, its transaction and a task."""
     _warn_of_early_enqueue.cache_clear()
-    with Rota(store_url) as app:
+    with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.transaction
         def db():
-            with closing(sqlite3.connect(store_url.removeprefix("sqlite:///"))) as connection, connection:
+            with closing(sqlite3.connect(jobs_db)) as connection, connection:
                 yield connection
 
         yield app, db, app.task(name="receipt", queue="mail")(lambda: None)
