@@ -185,7 +185,11 @@ def hint_with(hint: str) -> Callable[[C], C]:
     """
 
     def decorate(cls: C) -> C:
-        for name in ("__exit__", "__aexit__") if sys.version_info >= (3, 14) else ("__enter__", "__aenter__"):
+        if sys.version_info >= (3, 14):
+            names = ("__exit__", "__aexit__")
+        else:
+            names = ("__enter__", "__aenter__")
+        for name in names:
             setattr(cls, name, _MissingProtocol(name, hint))
         cast(Any, cls).__dir__ = present_names
         return cls
