@@ -17,8 +17,8 @@ class Gate(Struct, frozen=True):
     """A version of the Redis layout."""
 
 
-LAST_RELEASE = Gate(schema=39, layout=8)
-"""The gate of 0.6.0, whose workers are the oldest that may share a store with this release.
+LAST_RELEASE = Gate(schema=40, layout=8)
+"""The gate of 0.7.0, whose workers are the oldest that may share a store with this release.
 
 The SQL stores raise this gate in a migration. Redis raises it when a worker meets another worker of an older layout.
 The gates below therefore matter only to Redis and to custom stores.
