@@ -247,8 +247,8 @@ def arguments(app: Rota) -> list[list[object]]:
 
 def test_each_column_settles_its_own_dates_and_numbers(app: Rota) -> None:
     rows = "due;price;paid;tax\n03/02/2027;1.234;03/02/2027;1.234\n15/01/2027;19,5;01/15/2027;0.5\n"
-    errors = send(app, rows, "bill").stderr
-    assert arguments(app) == [["2027-02-03", 1234, "2027-03-02", 1.234], ["2027-01-15", 19.5, "2027-01-15", 0.5]]
+    errors = send(app, rows + "16/01/2027;2,5;01/16/2027;1.5\n", "bill").stderr
+    assert arguments(app)[:2] == [["2027-02-03", 1234, "2027-03-02", 1.234], ["2027-01-15", 19.5, "2027-01-15", 0.5]]
     assert errors.count("column 'due' is read with the day first, as '15/01/2027' in line 3 shows") == 1
 
 
@@ -256,17 +256,24 @@ def test_each_column_settles_its_own_dates_and_numbers(app: Rota) -> None:
     ("rows", "options"),
     [
         ("due\n03/02/2027\n15/01/2027\n03/28/2027\n", []),
-        ("due\n03/02/2027\n15.01.2027\n2027-01-15\n15 Jan 2027\n", []),
-        ("due,paid\n03/02/2027,15/01/2027\n", []),
-        ("due\n03/02/2027\n15/01/2027\n", ["--date-format", "mdy"]),
+        ("due\n03/02/2027\n15.01.2027\n16.01.2027\n17/01/2027\n2027-01-15\n15 Jan 2027\n", []),
+        ("due,paid\n03/02/2027,15/01/2027\n03/02/2027,16/01/2027\n", []),
+        ("due\n03/02/2027\n15/01/2027\n16/01/2027\n", ["--date-format", "mdy"]),
         ("price;tax\n1,234;1\n1,5;1\n1.5;1\n", []),
-        ('price,tax\n"1,234",1.234\n"1,5",1\n', []),
-        ('[{"price": "1,234"}, {"price": 1.5}]', []),
+        ('price,tax\n"1,234",1.234\n"1,5",1\n"2,5",1\n', []),
+        ('[{"price": "1,234"}, {"price": 1.5}, {"price": 2.5}]', []),
     ],
 )
 def test_a_column_that_its_rows_do_not_settle_is_refused(app: Rota, rows: str, options: list[str]) -> None:
     errors = send(app, rows, "bill", *options, status=1).stderr
     assert ("is not a date in the order mdy" if options else "is ambiguous") in errors
+
+
+def test_one_value_does_not_settle_a_column_even_if_it_is_repeated(app: Rota) -> None:
+    errors = send(app, "due,tax\n01/02/2027,1.250\n" + '13/02/2027,"2,5"\n' * 2, "bill", status=1).stderr
+    assert re.search(r"'13/02/2027' in line 3 has the day first, .* --date-format", errors)
+    assert re.search(r"'2,5' in line 3 has a decimal comma, .* --decimal-mark", errors)
+    assert app.jobs() == []
 
 
 def test_the_rows_that_disagree_are_named(app: Rota) -> None:
@@ -280,7 +287,7 @@ def test_a_file_that_needs_no_convention_gets_none(app: Rota) -> None:
 
 
 def test_outcomes_keep_a_convention_without_the_row_that_proved_it(app: Rota) -> None:
-    header, first, second, _ = outcomes_of(app, "price;tax\n1.234;1\n1;1.234\n1,5;1.5\n", "bill").splitlines()
+    header, first, second, *_ = outcomes_of(app, "price;tax\n1.234;1\n1;1.234\n1,5;1.5\n2,5;2.5\n", "bill").splitlines()
     assert "first read with --decimal-mark comma" in send(app, f"{header}\n{first}", "bill", status=1).stderr
     assert "original file" in send(app, f"{header}\n{second}", "bill", "--decimal-mark", "comma", status=1).stderr
     send(app, f"{header}\n{first}", "bill", "--decimal-mark", "comma")

@@ -18,15 +18,19 @@ class _Evidence:
 
     proofs: dict[str, str] = field(default_factory=dict)
     """For each value of the option, the first cell that fits no other."""
+    first: dict[str, str] = field(default_factory=dict)
+    """The first such cell by a date's separator: `15.01.2030` is no evidence for `03/02/2030`, which another hand wrote."""
     proven: set[str] = field(default_factory=set)
+    """The separators that have two different such cells. A single value may be a typing error."""
     ambiguous: set[str] = field(default_factory=set)
-    """Both sets hold the separators of dates: `15.01.2030` is no evidence for `03/02/2030`, which another hand wrote."""
+    """The separators of the cells that fit several values of the option."""
 
     def add(self, readings: tuple[str, ...], text: str, place: str, separator: str = "") -> None:
         if len(readings) > 1:
             self.ambiguous.add(separator)
         elif readings:
-            self.proven.add(separator)
+            if self.first.setdefault(separator, text) != text:
+                self.proven.add(separator)
             if readings[0] not in self.proofs:
                 self.proofs[readings[0]] = f"{brief(text)} in {place}"
 
@@ -34,7 +38,7 @@ class _Evidence:
 def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention, ...], list[str]]:
     """Return the convention of each column that has an ambiguous value, and whose other rows all agree.
 
-    Also returns a message for each such column whose rows disagree.
+    Also returns a message for each such column whose rows disagree, or that only one value would settle.
 
     It reads every row, bad ones too, so the result holds only for a file that then has no bad row.
     """
@@ -51,13 +55,19 @@ def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention
             found[column, "date_format"].add(orders, texts[column], place, separator)
         for column in filter(texts.__contains__, numbers):
             found[column, "decimal_mark"].add(decimal_marks(texts[column]), texts[column], place)
-    conventions, disagreements = [], []
+    conventions, doubts = [], []
     for (column, option), evidence in found.items():
         if not evidence.ambiguous:
             continue
         if len(evidence.proofs) > 1:
             both = ", but ".join(f"{proof} has {MEANINGS[value]}" for value, proof in evidence.proofs.items())
-            disagreements.append(f"the rows of column {brief(column)} disagree: {both}")
+            doubts.append(f"the rows of column {brief(column)} disagree: {both}")
         elif evidence.ambiguous <= evidence.proven:
             conventions.append(Convention(column, option, *evidence.proofs.popitem()))
-    return tuple(conventions), disagreements
+        elif evidence.ambiguous <= evidence.first.keys():
+            value, proof = evidence.proofs.popitem()
+            doubts.append(
+                f"in column {brief(column)}, {proof} has {MEANINGS[value]}, but one value does not settle a column: "
+                f"correct it, or pass --{option.replace('_', '-')}"
+            )
+    return tuple(conventions), doubts

@@ -79,7 +79,7 @@ class Source:
         """Build every job without storing it. Reports the first bad rows, and raises if there are any."""
         bad, errors = self._check_rows()
         # Only a refused file is searched, so that a convention never changes a file that can be read without it.
-        conventions, disagreements = find_conventions(self.rows(), self.options) if bad else ((), [])
+        conventions, doubts = find_conventions(self.rows(), self.options) if bad else ((), [])
         if conventions:
             self.options = replace(self.options, conventions=conventions)
             for convention in conventions:
@@ -88,8 +88,8 @@ class Source:
         for error in errors:
             echo(error, err=True)
         if bad:
-            for disagreement in disagreements:
-                echo(f"rota: {disagreement}", err=True)
+            for doubt in doubts:
+                echo(f"rota: {doubt}", err=True)
             shown = f" (the first {_MAX_REPORTED} are shown)" if bad > _MAX_REPORTED else ""
             raise click.ClickException(f"{plural(bad, 'bad row')} of {self.total}{shown}, so nothing was enqueued")
         self.file.seek(0)
