@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import threading
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
 
@@ -14,10 +14,10 @@ from rota import Rota, State, StoreUnavailable, current_job
 from rota._utils.wakeup import Wakeup
 from rota.admin.celery_jobs import leave_notice, notices
 from rota.execution.steps import full_store
-from rota.model import ClaimRequest
+from rota.model import ClaimRequest, Link
 from rota.stores.fallback import extended
 from rota.testing.contract.channel_helpers import next_result, open_channel
-from rota.testing.contract.helpers import join
+from rota.testing.contract.helpers import claim, join
 from support.patience import PATIENCE
 from support.redis_servers import RedisServer, serving
 from support.redis_versions import FETCHING
@@ -45,6 +45,14 @@ def app(server: RedisServer, keys: object, monkeypatch: pytest.MonkeyPatch) -> I
         yield app
 
 
+def fill(server: RedisServer, share: float = 1.25) -> None:
+    """Make the server use this share of its limit. The ballast keeps the share steady while clients come and go."""
+    server.set(maxmemory=0)
+    with server.client() as keys:
+        keys.setrange("ballast", 20_000_000, "x")
+    server.set(maxmemory=int(server.info("memory")["used_memory"] / share))
+
+
 def refused_subscriptions(server: RedisServer) -> int:
     return sum(each["rejected_calls"] for name, each in server.info("commandstats").items() if name.endswith("subscribe"))
 
@@ -52,7 +60,7 @@ def refused_subscriptions(server: RedisServer) -> int:
 def test_a_worker_starts_and_reconnects_without_a_subscription(app: Rota, server: RedisServer) -> None:
     task = app.task(name="plain")(lambda: None)
     first, second = task.enqueue(), task.using(delay=3600).enqueue()
-    server.set(maxmemory=1)
+    fill(server)
     with working(app, poll=3600):
         assert first.wait(PATIENCE).status is State.SUCCEEDED
         assert server.kill_clients()
@@ -66,7 +74,7 @@ def test_a_worker_starts_and_reconnects_without_a_subscription(app: Rota, server
 def test_a_worker_subscribes_and_makes_offers_once_there_is_memory(app: Rota, server: RedisServer, refused: str) -> None:
     request, before = ClaimRequest(join(app.store), ("default",), 1), refused_subscriptions(server)
     if refused == "broadcasts":
-        server.set(maxmemory=1)
+        fill(server)
     with open_channel(app.store) as channel, closing(Wakeup()) as wakeup, server.client() as keys:
 
         def offers() -> bool:
@@ -74,7 +82,7 @@ def test_a_worker_subscribes_and_makes_offers_once_there_is_memory(app: Rota, se
                 next_result(channel)
             return bool(keys.exists("{rota}:offers"))
 
-        server.set(maxmemory=1)
+        fill(server)
         assert not offers()
         assert refused_subscriptions(server) > before
         if refused == "broadcasts":
@@ -95,7 +103,7 @@ def test_steps_waits_and_streams_are_saved_and_their_readers_poll(app: Rota, ser
         return "done"
 
     job, before = flow.enqueue(), refused_subscriptions(server)
-    server.set(maxmemory=1)
+    fill(server)
     with ThreadPoolExecutor() as readers:
         items, result = readers.submit(list, job.stream("words")), readers.submit(lambda: job.wait(PATIENCE).result())
         try:
@@ -104,6 +112,32 @@ def test_steps_waits_and_streams_are_saved_and_their_readers_poll(app: Rota, ser
                 assert (result.result(), items.result(PATIENCE), calls) == ("done", [(1, "one")], ["first"])
         finally:
             job.cancel()  # ends the stream
+
+
+@pytest.mark.parametrize(("share", "rule"), [(1.55, "+info"), (1.25, "-info")], ids=["ceiling", "unreadable"])
+def test_steps_streams_and_celery_results_exceed_the_limit_by_at_most_half(
+    app: Rota, server: RedisServer, share: float, rule: str
+) -> None:
+    store, worker = extended(app.store), join(app.store)
+    app.send("flow")
+    [job] = claim(app.store, worker)
+    writes: list[Callable[[], object]] = [
+        lambda: store.save_step(worker, job.id, job.claim, "step", "1"),
+        lambda: store.add_links(worker, job.id, job.claim, [Link(job.id, "item", 1, outcome=State.SUCCEEDED)], durable=False),
+        lambda: store.key_values().set("result", b"1", None),
+    ]
+    fill(server, share)
+    with server.client() as admin:
+        admin.execute_command("ACL SETUSER", "default", rule)
+        try:
+            for write in writes:
+                with pytest.raises(StoreUnavailable, match="out of memory"):
+                    write()
+            server.set(maxmemory=0)
+            for write in writes:
+                write()
+        finally:
+            admin.execute_command("ACL SETUSER", "default", "+info")
 
 
 @pytest.mark.parametrize("count", [2, 3], ids=["script", "transaction"])
@@ -124,7 +158,7 @@ def test_a_gather_frees_its_slot_until_its_jobs_fit(
         return current_job().gather("children", child, ((n,) for n in range(count)))
 
     job, plain = parent.enqueue(), child.enqueue(-1)
-    server.set(maxmemory=1)
+    fill(server)
     with working(app, concurrency=1):
         assert plain.wait(PATIENCE).result() == -1
     assert app.store.vitals().facts["jobs"] == 2
@@ -141,7 +175,7 @@ def test_a_gather_outlasts_a_brief_refusal_in_its_slot(app: Rota, server: RedisS
     child = app.task(name="child", keep_result=True)(lambda: 1)
     parent = app.task(name="parent")(lambda: current_job().gather("children", child, [()]))
     parent.enqueue()
-    server.set(maxmemory=1)
+    fill(server)
     with ThreadPoolExecutor() as pool:
         first_run = pool.submit(app.run_one)
         eventually(lambda: parent.client in full_store._refusals)
@@ -196,7 +230,7 @@ def test_a_step_beside_a_refused_gather_runs_once(app: Rota, server: RedisServer
             raise
 
     job = parent.enqueue()
-    server.set(maxmemory=1)
+    fill(server)
     with working(app):
         eventually(lambda: app.store.attempts(job.id))
     assert refused.is_set()
@@ -209,7 +243,7 @@ def test_a_step_beside_a_refused_gather_runs_once(app: Rota, server: RedisServer
 
 def test_the_results_and_notices_of_celery_tasks_are_stored(app: Rota, server: RedisServer) -> None:
     values = extended(app.store).key_values()
-    server.set(maxmemory=1)
+    fill(server)
     values.set("result", b"\xff\0", 3600)
     values.set("empty", b"", None)
     assert [values.add("lock", each, 3600) for each in (b"first", b"second")] == [True, False]

@@ -72,7 +72,7 @@ def test_every_key_begins_with_the_base() -> None:
     for name in NAMES:
         text = script(name).text.decode()
         assert "KEYS[2]" not in text, name
-        assert not re.search(r"call\('[A-Z]+', '", _code(text, keeps_texts=True)), name
+        assert not re.search(r"call\('(?!INFO')[A-Z]+', '", _code(text, keeps_texts=True)), name  # INFO takes no key
         assert not [command for command in NEWER if re.search(f"'{command}'", text)], name
 
 

@@ -67,7 +67,7 @@ class RedisKeyValues:
     def _write(self, name: str, key: str, value: bytes | None = None, options: Sequence[str] = ()) -> Any:
         """Run the named command even on a server at its memory limit, because a job cannot finish until its result is stored.
 
-        If the server rejects the plain command for lack of memory, a script that bypasses the limit runs it.
+        If the server rejects the plain command for lack of memory, a script that may exceed the limit by half runs it.
         """
         values = [] if value is None else [value]
         try:

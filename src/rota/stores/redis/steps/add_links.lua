@@ -1,8 +1,10 @@
--- flags: none
+-- flags: allocates-memory
 -- Add links without parents to a running job, except links that it already has: [now, worker, id, claim, links, known]. Each of
 -- `links` is [name, n, outcome, result], and `known` is as in `Links.has_all`. Returns an `Appended`.
 
 local worker, id, claim, links, known = unpack(input, 2, 6)
+
+stretch_memory_limit()
 
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end

@@ -6,8 +6,8 @@
 
 local worker, id, claim, name, result, children, offset, known, first_child = unpack(input, 2, 10)
 
--- At its memory limit, the server must refuse new jobs, but must still record work that is done.
-if #children == 0 then bypass_memory_limit() end
+-- At its memory limit, the server must refuse new jobs, but should still record work that is done.
+if #children == 0 then stretch_memory_limit() end
 
 local job = load(id)
 if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
