@@ -6,7 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
-from rota import Abandon, Job, Retry, Rota, Snooze
+from rota import Abandon, Job, Retry, Rota, Snooze, current_job
 from rota.admin.health import check
 from rota.admin.health.problems import failures
 from rota.admin.health.problems.kinds import Problem
@@ -28,9 +28,9 @@ class Site:
 
         self.rebuild = rebuild
 
-    def run(self, outcome: str, calls: int = 1, site: str = "shop") -> Job[None]:
+    def run(self, outcome: str, calls: int = 1, site: str = "shop", gap: int = 2) -> Job[None]:
         for _ in range(calls):
-            self.clock.forward(2)
+            self.clock.forward(gap)
             job = self.rebuild.enqueue(site, outcome)
             self.app.drain()
         return job
@@ -63,8 +63,9 @@ def test_three_failed_calls_are_an_outage_until_a_successor_succeeds(site: Site)
     assert not site.failing()
 
 
-def test_polling_counts_once_a_key_has_used_the_attempts_of_a_job(site: Site) -> None:
-    site.run("retry", 5)
+@pytest.mark.all_stores
+def test_polling_counts_once_a_single_job_would_have_run_out_of_attempts(site: Site) -> None:
+    site.run("retry", 9, gap=2_400)  # every second call comes before the retry is due
     site.run("retry", 3, site="blog")
     assert not site.failing()
     site.run("retry")
@@ -75,7 +76,7 @@ def test_polling_counts_once_a_key_has_used_the_attempts_of_a_job(site: Site) ->
 
 def test_a_task_that_may_poll_often_raises_no_alarm(site: Site) -> None:
     site.rebuild = site.rebuild.using(max_attempts=100)
-    site.run("retry", 12)
+    site.run("retry", 12, gap=2_400)
     assert not site.failing()
 
 
@@ -86,6 +87,40 @@ def test_snoozes_and_errors_that_a_successor_made_up_for_do_not_count(site: Site
         site.run("success")
     site.run("snooze", 6)
     assert not site.failing()
+
+
+@pytest.mark.parametrize("outcome", ["retry", "snooze"])
+def test_errors_do_not_count_while_the_key_polls(site: Site, outcome: str) -> None:
+    site.run("error", 3)
+    site.run(outcome)
+    assert not site.has_outage()
+    site.rebuild.enqueue("shop", "error")
+    assert not site.has_outage()
+    site.app.drain()
+    assert site.has_outage()
+
+
+@pytest.mark.all_stores
+def test_the_outage_ends_once_a_successor_saves_a_step_and_sleeps(site: Site) -> None:
+    outages = []
+
+    @site.app.task(key=lambda site, outcome: site, replace=True, retry="1h")
+    def remind(site: str, outcome: str) -> None:
+        if outcome == "error":
+            raise OSError
+        note_outage()
+        current_job().step("price", int)
+        note_outage()
+        current_job().sleep("wait", "1d")
+
+    def note_outage() -> None:
+        outages.append(site.has_outage())
+
+    site.rebuild = remind
+    site.run("error", 3)
+    site.run("success")
+    note_outage()
+    assert outages == [True, False, False]
 
 
 def test_the_outage_outlasts_a_success_of_another_key_and_ends_with_a_cancel(site: Site) -> None:

@@ -23,7 +23,7 @@ from rota.admin.crashes import is_blamed
 from rota.admin.failures import FailingJobs
 from rota.admin.health.problems.hangs import usual_activity
 from rota.admin.health.problems.kinds import MAX_ONE_BY_ONE, RECENT, Problem, ProblemKind, Severity
-from rota.admin.health.problems.superseded import Chain, failing_chains, hidden_cancellations, with_message
+from rota.admin.health.problems.superseded import RETRY, Chain, failing_chains, hidden_cancellations, with_message
 from rota.codec.text import one_line
 from rota.model import Activity, JobRow, State
 from rota.model.context_facts import SCHEDULE
@@ -62,8 +62,6 @@ The number is high because a watcher repeats the test in every round, and each t
 """
 _ABANDON = "rota.signals.Abandon"
 """The error type under which `Abandon` is stored."""
-RETRY = "rota.signals.Retry"
-"""The error type under which `Retry` is stored. A job that waits after `Retry` is polling, and has not failed."""
 
 MAX_EXAMINED = 500
 """The most finished jobs of one state that are examined."""
@@ -438,8 +436,6 @@ def _failed_by_task(
 def _counted_failures(chain: Chain, succeeded_at: Micros) -> list[FailedJob]:
     """Return the superseded jobs that count like retrying ones, given their task's last success."""
     jobs = chain.failures
-    if len(jobs) < chain.successor.max_attempts:  # a single job could have polled this often too
-        jobs = [job for job in jobs if job.error_type != RETRY]
     if chain.successor.state.final and chain.successor.superseded_by is None:
         # The chain does not lead to the key's next job, so any success ends it.
         jobs = [job for job in jobs if job.failed_at > succeeded_at]
