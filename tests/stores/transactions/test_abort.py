@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 import asyncio
+import subprocess
+import sys
 import threading
-from contextlib import closing, nullcontext, suppress
+from contextlib import ExitStack, closing, nullcontext, suppress
 from functools import partial
 from types import SimpleNamespace
-from uuid import uuid4
+from urllib.parse import urlsplit
 
 import asyncpg
 import psycopg
@@ -26,9 +28,10 @@ from rota.tasks.resources.kept import busy_connections
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import an_async_engine, an_engine, asyncpg_place, django_alias, on_drivers
 from stores.transactions.test_declared import Work, rows
-from stores.transactions.test_guarantees import IS_FREE, LOCK, check_a_running_query_ends, interrupt
+from stores.transactions.test_guarantees import IS_FREE, IS_SLEEPING, LOCK, check_a_running_query_ends, interrupt
 from support.fault_proxy import FaultProxy, Link
 from support.patience import PATIENCE
+from support.pgbouncer import running_pgbouncer
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
@@ -52,22 +55,48 @@ async def ignore_cancellation() -> None:
 
 
 @on_drivers("psycopg, autocommit")
-def test_an_old_libpq_cancels_a_query_on_a_healthy_server(shop: Shop, driver, old_libpq) -> None:
+def test_a_query_is_cancelled_without_libpqs_symbols(shop: Shop, driver, old_libpq, monkeypatch) -> None:
+    monkeypatch.setattr(cancel, "_libpq_of", lambda _: None)
     check_a_running_query_ends(Work(shop, driver, shop.app))
 
 
-@pytest.mark.parametrize("refusal", ["connection limit 1", "nologin"])
-def test_an_old_libpq_cancels_a_query_on_a_server_that_refuses_a_login(postgres_shop: Shop, old_libpq, refusal) -> None:
-    role = f"single_{uuid4().hex}"
-    with psycopg.connect(postgres_shop.url, autocommit=True) as admin:
-        admin.execute(f"create role {role} login password 'secret'")
-        try:
-            with closing(psycopg.connect(postgres_shop.url, user=role, password="secret")) as connection:
-                admin.execute(f"alter role {role} {refusal}")
-                connection.pgconn.send_query(b"select 1")
-                assert cancel.cancel_query(connection)
-        finally:
-            admin.execute(f"drop role {role}")
+def test_an_old_libpq_cancels_a_query_behind_a_busy_pooler(postgres_shop: Shop, postgres_server, old_libpq) -> None:
+    with (
+        running_pgbouncer(postgres_server.directory, default_pool_size=1) as pooler,
+        closing(psycopg.connect(pooler.url(urlsplit(postgres_shop.url).path[1:]))) as connection,
+    ):
+        cancel.guard_cancel(connection, ExitStack())
+        connection.pgconn.send_query(b"select pg_sleep(600)")
+        eventually(lambda: postgres_shop._look(IS_SLEEPING))
+        assert cancel.cancel_query(connection)
+        eventually(lambda: not postgres_shop._look(IS_SLEEPING))
+
+
+@pytest.mark.parametrize("library", ["Django", "SQLAlchemy"])
+def test_a_cancel_handle_is_taken_before_work_uses_the_connection(postgres_shop: Shop, old_libpq, library: str) -> None:
+    app, seen = postgres_shop.app, []
+
+    @app.transaction
+    def db():
+        if library == "Django":
+            with django_alias(postgres_shop.url) as connection, atomic(using="shop"):
+                yield connection
+        else:
+            with Session(engine) as session, session.begin():
+                yield session
+
+    @app.task
+    def pay() -> None:
+        if library == "Django":
+            connections = [db.get().connection]
+        else:
+            connections = [db.get().connection({"bind": each}).connection.driver_connection for each in (engine, other)]
+        seen.append(all(each in cancel._cancels for each in connections))
+
+    with an_engine(postgres_shop.url) as engine, an_engine(postgres_shop.url) as other:
+        pay.enqueue()
+        app.run_one()
+    assert seen == [True]
 
 
 def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) -> None:
@@ -79,13 +108,10 @@ def test_a_cancel_gives_up_on_a_silent_server(postgres_shop: Shop, monkeypatch) 
         assert not cancel.cancel_query(connection)
 
 
-def test_an_old_libpq_sends_no_cancel_to_a_pooler_whose_server_is_silent(postgres_shop: Shop, old_libpq, monkeypatch, caplog):
-    """The proxy needs the GIL, so a blocking cancel would never return."""
+def test_an_old_libpq_gives_up_on_a_silent_server(postgres_shop: Shop, old_libpq, monkeypatch, caplog):
+    """The proxy needs the GIL, so a cancel that holds it would never return."""
     monkeypatch.setattr(cancel, "TIMEOUT", 0.05)
     app = postgres_shop.app
-
-    def only_log_in(link: Link) -> None:
-        link.on_request = lambda data: link.silence() if data.startswith(b"Q") else None
 
     @app.transaction
     async def db():
@@ -96,7 +122,6 @@ def test_an_old_libpq_sends_no_cancel_to_a_pooler_whose_server_is_silent(postgre
     async def report() -> None:
         connection = await db.aget()
         proxy.silence()
-        proxy.on_connect = only_log_in
         asyncio.get_running_loop().call_soon(attempt_of(current_job()).interrupt, CANCELLED)
         await connection.execute("select 1")
 
@@ -104,6 +129,27 @@ def test_an_old_libpq_sends_no_cancel_to_a_pooler_whose_server_is_silent(postgre
         report.enqueue()
         app.run_one()
     assert "could not be cancelled" in caplog.text
+
+
+CANCEL_UNDER_GEVENT = """
+from gevent import monkey
+monkey.patch_all()
+import contextlib, sys, psycopg
+from rota.stores.transactions import cancel
+
+cancel.TIMEOUT = 0.05
+psycopg.capabilities.has_cancel_safe = lambda: False
+connection = psycopg.connect(sys.argv[1])
+cancel.guard_cancel(connection, contextlib.ExitStack())
+connection.pgconn.send_query(b"select 1")
+assert not cancel.cancel_query(connection)
+"""
+
+
+def test_an_old_libpq_gives_up_on_a_silent_server_under_gevent(postgres_shop: Shop) -> None:
+    with FaultProxy.before(postgres_shop.url) as proxy:
+        proxy.on_connect = lambda _first: setattr(proxy, "on_connect", Link.silence)
+        subprocess.run([sys.executable, "-c", CANCEL_UNDER_GEVENT, proxy.url], check=True, timeout=PATIENCE)
 
 
 @on_drivers("psycopg, async")

@@ -189,7 +189,7 @@ class Watch:
         return None
 
     def guard_cancel(self, undo: ExitStack) -> None:
-        """Keep the driver's own cancellation of a query from freezing the process, until `undo` closes."""
+        """Keep the cancellation of a query from freezing the process, until `undo` closes. Call this before the work starts."""
 
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         """From another thread, end the transaction and its running query. Return whether that was possible.

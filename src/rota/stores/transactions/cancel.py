@@ -1,33 +1,32 @@
 """Cancels the query that another thread runs on a psycopg or psycopg2 connection, within a time limit.
 
-The drivers' `cancel()` holds the GIL until the server replies, so a silent server would freeze the whole process.
+The drivers' `cancel()` holds the GIL until the server replies, so a silent server would freeze the whole process. Rota uses
+the non-blocking cancel of libpq 17 if psycopg has it. Otherwise a thread calls `PQcancel` through ctypes, without the GIL.
 """
 
 from __future__ import annotations
 
-import re
+import _thread
 import selectors
 import socket
 import sys
 import threading
-from collections.abc import Iterator
-from contextlib import ExitStack, closing, contextmanager, suppress
-from functools import partial
-from time import monotonic
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager, suppress
+from functools import cache, partial
+from time import monotonic, sleep
 from typing import Any
+from weakref import WeakKeyDictionary, finalize
+
+from rota._utils.modules import imported_module
 
 TIMEOUT = 2
-"""Seconds for each wait for the server. libpq accepts no shorter `connect_timeout`."""
+"""Seconds for each wait for the server."""
 ACTIVE = 1
 """libpq's transaction status during a query."""
-_REFUSED_LOGIN = re.compile(
-    r"FATAL: .*(too many c|connection slots are reserved|authentication failed for user"
-    r"|is not permitted to log in|is not currently accepting connections)"
-)
-"""How PostgreSQL refuses a login at a connection limit, with an expired password, or for a closed role or database.
-
-libpq gives no SQLSTATE for it.
-"""
+_POLL_INTERVAL = 0.002
+_cancels: WeakKeyDictionary[Any, Callable[[], None]] = WeakKeyDictionary()
+"""For each guarded connection, a blocking cancel that releases the GIL."""
 
 
 def cancel_query(connection: Any) -> bool:
@@ -39,28 +38,28 @@ def cancel_query(connection: Any) -> bool:
     try:
         if is_psycopg3 and _can_poll(driver):
             return _cancel_by_polling(driver, connection)
-        parameters = connection.info.get_parameters() if is_psycopg3 else connection.info.dsn_parameters
-        # Only the blocking cancel is available. First make sure, on a new connection, that the server replies.
-        _probe(driver, parameters | _login_of(connection))
-        if is_psycopg3:
-            connection.pgconn.get_cancel().cancel()
-        else:
-            connection.cancel()
+        if connection in _cancels:
+            return _cancel_in_thread(_cancels[connection])
+        return _cancel_in_thread(connection.pgconn.get_cancel().cancel if is_psycopg3 else connection.cancel)
     except (driver.Error, OSError):
         return False
-    return True
 
 
 def guard_cancel(connection: Any, undo: ExitStack) -> None:
-    """Replace the `cancel()` of an async psycopg connection with `cancel_query`, until `undo` closes.
+    """Keep a later cancel from freezing the process. Call this while no other thread uses the connection.
 
-    This is needed only before libpq 17, where async psycopg calls the blocking `cancel()` if its asyncio task is cancelled.
+    Before libpq 17, async psycopg calls the blocking `cancel()` if its asyncio task is cancelled. So `cancel_query` replaces
+    that method until `undo` closes.
     """
-    psycopg = sys.modules.get("psycopg")
-    is_async_psycopg = isinstance(connection, getattr(psycopg, "AsyncConnection", ()))  # false if psycopg is not imported
-    if is_async_psycopg and not _can_poll(psycopg):
-        vars(connection)["cancel"] = partial(cancel_query, connection)
-        undo.callback(vars(connection).pop, "cancel", None)
+    psycopg2 = imported_module("psycopg2.extensions", "connection", "libpq_version")
+    psycopg = imported_module("psycopg", "BaseConnection", "AsyncConnection")
+    if psycopg2 and isinstance(connection, psycopg2.connection):
+        _take_handle(connection, psycopg2.libpq_version.__module__)
+    elif psycopg and isinstance(connection, psycopg.BaseConnection) and not _can_poll(psycopg):
+        _take_handle(connection, psycopg.pq.PGconn.__module__)
+        if isinstance(connection, psycopg.AsyncConnection):
+            vars(connection)["cancel"] = partial(cancel_query, connection)
+            undo.callback(vars(connection).pop, "cancel", None)
 
 
 def socket_of(connection: Any) -> socket.socket:
@@ -114,27 +113,57 @@ def _cancel_by_polling(psycopg: Any, connection: Any) -> bool:
         request.finish()
 
 
-def _login_of(connection: Any) -> dict[str, Any]:
-    """Return the password and the address in use. The connection's parameters may allow several addresses."""
-    info = connection.info
-    login = {"host": info.host, "hostaddr": None, "port": info.port, "password": info.password}
-    with socket_of(connection) as duplicate:
-        if duplicate.family in (socket.AF_INET, socket.AF_INET6):
-            login["hostaddr"] = duplicate.getpeername()[0]
-    return login
+def _cancel_in_thread(cancel: Callable[[], None]) -> bool:
+    """Return whether `cancel` succeeds within `TIMEOUT`. Its thread lives on until the server replies or disconnects."""
+    results: list[bool] = []
+
+    def run() -> None:
+        try:
+            cancel()
+        except Exception:  # noqa: BLE001  # each driver has its own
+            results.append(False)
+        else:
+            results.append(True)
+
+    # Under gevent, a `Thread` is a greenlet, in which the call would block all others.
+    monkey = imported_module("gevent.monkey", "get_original")
+    start_thread = monkey.get_original("_thread", "start_new_thread") if monkey else _thread.start_new_thread
+    start_thread(run, ())
+    give_up_at = monotonic() + TIMEOUT
+    while not results and monotonic() < give_up_at:
+        sleep(_POLL_INTERVAL)
+    return any(results)
 
 
-def _probe(driver: Any, parameters: dict[str, Any]) -> None:
-    """Raise unless the server runs a query in time, or refuses the login.
+def _take_handle(connection: Any, extension: str) -> None:
+    """Add the connection to `_cancels` if possible. libpq's cancel handle stays valid after the connection is closed."""
+    libpq = _libpq_of(extension)
+    pointer = getattr(getattr(connection, "pgconn", connection), "pgconn_ptr", None)
+    if libpq is None or not isinstance(pointer, int):
+        return
+    from ctypes import create_string_buffer
 
-    A successful login is no proof, because a pooler completes a login by itself.
-    """
+    handle = libpq.PQgetCancel(pointer)
+
+    def cancel() -> None:
+        error = create_string_buffer(256)
+        if not libpq.PQcancel(handle, error, len(error)):
+            raise OSError(error.value)
+
+    finalize(cancel, libpq.PQfreeCancel, handle).atexit = False  # at exit, a thread may still use the handle
+    _cancels[connection] = cancel
+
+
+@cache
+def _libpq_of(extension: str) -> Any:
+    """Return the libpq that a driver's extension module links to, or `None`. A process may have several versions of libpq."""
     try:
-        probe = driver.connect(**parameters | {"connect_timeout": TIMEOUT})
-    except driver.OperationalError as error:
-        if _REFUSED_LOGIN.search(str(error)):
-            return
-        raise
-    with closing(probe), dropped_if_late(probe):
-        probe.autocommit = True
-        probe.cursor().execute("select 1")
+        from ctypes import CDLL, c_char_p, c_int, c_void_p
+
+        libpq = CDLL(vars(sys.modules[extension])["__file__"])
+        libpq.PQgetCancel.argtypes = libpq.PQfreeCancel.argtypes = [c_void_p]
+        libpq.PQgetCancel.restype = c_void_p
+        libpq.PQcancel.argtypes = [c_void_p, c_char_p, c_int]
+    except (ImportError, KeyError, OSError, AttributeError):
+        return None
+    return libpq

@@ -18,6 +18,7 @@ from rota._introspection.private_parts import require
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
+from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.disconnect import disconnect, wait_until_closed
 
 T = TypeVar("T")
@@ -178,6 +179,9 @@ class _Watch(Watch):
         others = (each for each in connections.all(initialized_only=True) if each.in_atomic_block)
         markers = [_Marker(each) for each in {self._connection, *others}]
         return lambda: all(marker.is_kept() for marker in markers)
+
+    def guard_cancel(self, undo: ExitStack) -> None:
+        guard_cancel(self._connection.connection, undo)
 
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         wrappers = self._connection.execute_wrappers

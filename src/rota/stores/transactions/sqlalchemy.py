@@ -321,7 +321,15 @@ class _SessionWatch(Watch):
         return lambda: session.in_transaction() or any(inspect(each).modified for each in objects)
 
     def guard_cancel(self, undo: ExitStack) -> None:
-        self._of_connection.guard_cancel(undo)
+        assert self._session is not None
+
+        def guard(connection: Connection) -> None:
+            if not (connection.closed or connection.invalidated):
+                guard_cancel(connection.connection.driver_connection, undo)
+
+        for each in _connections_of(self._root):
+            guard(each)
+        _listen(self._session, "after_begin", lambda _session, _transaction, connection: guard(connection), undo)
 
     def abort(self, refuse: Refuse, undo: ExitStack) -> bool:
         assert self._session is not None
