@@ -51,6 +51,29 @@ def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: Sta
     assert saved == [1, 2]
 
 
+@pytest.mark.all_stores
+def test_a_job_that_waits_for_its_thread_frees_its_permit_for_other_sequences(app: Rota, start_timeout: StartTimeout) -> None:
+    begun, go, paid = threading.Event(), threading.Event(), []
+
+    @app.task(timeout=0.01, concurrency=1, max_attempts=1)
+    def pay(amount: int) -> None:
+        if amount == 1:
+            begun.set()
+            go.wait()
+        paid.append(amount)
+
+    hung, following, other = (pay.using(sequence=account).enqueue(amount) for amount, account in enumerate("aab", 1))
+    with working(app):
+        try:
+            eventually(lambda: begun.is_set() and other.refresh().status is State.HELD)
+            start_timeout(hung)
+            assert (other.wait(PATIENCE).status, hung.refresh().status) == (State.SUCCEEDED, State.RUNNING)
+        finally:
+            go.set()
+        following.wait(PATIENCE)
+    assert paid == [3, 1, 2]
+
+
 def test_a_late_transaction_is_rolled_back_and_a_burst_waits_for_the_sequence(
     tmp_path: Path, start_timeout: StartTimeout
 ) -> None:

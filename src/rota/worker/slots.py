@@ -37,6 +37,7 @@ class Delay(Struct):
     """When the outcome is recorded at the latest, from `monotonic`."""
     check_at: float = 0.0
     """When to check next whether the task's code still runs."""
+    has_released_permits: bool = False
     outcomes: list[tuple[Attempt, Outcome]] = []
     """Those of the attempt and of the other items of its batch. Empty until the attempt has ended."""
 
@@ -80,6 +81,8 @@ class Slots:
         """Attempts with a deadline, which the dispatcher enforces."""
         self.delays: dict[Attempt, Delay] = {}
         """Timed-out attempts whose outcome waits for their code to end. They stay in `timed` meanwhile."""
+        self.process_exits = False
+        """Whether the process exits after a shutdown, which ends the threads that `delays` wait for."""
         self.deferred_per_slot = 1
         """How many jobs that wait for their start time count as one occupied slot."""
         self._deferred: set[Attempt] = set()

@@ -106,6 +106,13 @@ class LimitOperations(Protocol):
         """
         ...
 
+    def release_permits(self, worker: str, id: str, claim: int, now: Micros | None = None) -> None:
+        """Free the permits of a job that runs under this worker and claim, and recheck held jobs. The job stays running.
+
+        Neither a repeated call nor the attempt's completion frees anything more.
+        """
+        ...
+
     def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
         """Set or clear the sizes of single keys. Each key is named once. The held jobs of these keys are examined again.
 

@@ -276,6 +276,8 @@ class Dispatcher:
             self._fetcher.release_overdue()
             if self._prefetch_check is not None:
                 self._prefetch_check.check()
+        if self._slots.delays:
+            self._limit_claims.release_timed_out()
 
         # Catch up with what the channel has not reported: lost replies, and outcomes in the jobs' own transactions.
         self._reconciler.update()

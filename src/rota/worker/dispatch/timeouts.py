@@ -5,6 +5,7 @@ thread and the dispatcher never waits.
 
 In a sequence or a debounce, the outcome is delayed while the task's code still runs. The job stays running in the store, which
 therefore starts no later job on any worker. Nothing that the code returns or raises meanwhile changes the outcome.
+The job gives up its slot and its permits, like any timed-out job.
 """
 
 from __future__ import annotations

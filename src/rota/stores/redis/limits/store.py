@@ -60,6 +60,9 @@ class RedisLimits(RedisFeature):
         for batch in batched([(records.compact_id(job.id), job.claim, job.places) for job in jobs if job.places]):
             client.run("backfill_permits", batch, now=now)
 
+    def release_permits(self, worker: str, id: str, claim: int, now: Micros | None = None) -> None:
+        self._ready().run("release_permits", worker, records.compact_id(id), claim, now=now)
+
     def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
         self._ready().run("set_limit", name, None if size is None else f"{size}", now=now)
 

@@ -14,7 +14,7 @@ from rota.rules.limits.sizes import Rate, Size, read_size
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call
 from rota.stores.sql import rows, transitions
-from rota.stores.sql.database import Send
+from rota.stores.sql.database import Run, Send
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.limits.admit import admit_jobs, reserve_starts
 from rota.stores.sql.limits.claim import partition_update_calls
@@ -67,6 +67,14 @@ class SqlLimits(SqlFeature):
 
     def adopt(self, jobs: Sequence[Adopted], now: Micros | None = None) -> None:
         self._database.transaction(lambda run: transitions.adopt(run, jobs, now))
+
+    def release_permits(self, worker: str, id: str, claim: int, now: Micros | None = None) -> None:
+        def release(run: Run) -> None:
+            # The recheck comes first, because it locks the partitions.
+            transitions.recheck_partitions(run, run("partitions_of_jobs", {"ids": [id]}), now)
+            run("release_permits", {"worker": worker, "job_id": id, "number": claim})
+
+        self._database.transaction(release)
 
     def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
         change: Call = ("clear_override", {"name": name}) if size is None else ("override", {"name": name, "size": f"{size}"})

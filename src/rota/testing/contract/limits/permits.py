@@ -10,11 +10,12 @@ from rota._utils.clock import SECOND
 from rota.model import Adopted, Claimed, ClaimRequest, State, Transition
 from rota.rules.limits import Limit
 from rota.stores.base import Store
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, ids, put, state
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, OUTCOMES, change, claim, finish, having, ids, put, state
 from rota.testing.contract.limits.helpers import (
     MAIL,
     ONE,
     RATE,
+    TWO,
     admit,
     admit_all,
     completion_of,
@@ -98,6 +99,21 @@ class LimitPermits:
         assert ids(admit_all(store, other, ONE, now=NOW + LEASE)) == [jobs[1].id]
         assert running_and_held(store, MAIL) == (1, 2)
         assert admit_all(store, other, ONE, now=NOW + LEASE) == []
+
+    def test_a_running_job_releases_only_its_own_permit_and_only_once(self, store: Store) -> None:
+        store = having(store, "release_permits")
+        worker, other = join_worker(store), join_worker(store)
+        put(store, job(), job(), third := job(), job())
+        hung, _ = admit_all(store, worker, TWO)
+        store.release_permits(other, hung.id, hung.claim, NOW)
+        store.release_permits(worker, hung.id, hung.claim + 1, NOW)
+        assert admit_all(store, other, TWO) == []
+        store.release_permits(worker, hung.id, hung.claim, NOW)
+        assert (ids(admit_all(store, other, TWO)), state(store, hung.id)) == ([third.id], State.RUNNING)
+        store.release_permits(worker, hung.id, hung.claim, NOW)
+        succeed(store, worker, hung)
+        assert (admit_all(store, other, TWO), state(store, hung.id)) == ([], State.SUCCEEDED)
+        assert running_and_held(store, MAIL) == (2, 1)
 
     @pytest.mark.parametrize("way", ENDINGS)
     def test_an_adopted_job_has_one_place_until_whatever_ends_it(self, store: Store, way: str) -> None:

@@ -14,7 +14,7 @@ from rota.model import AdmissionResult, Claimed, ClaimRequest, FinishResult, Per
 from rota.rules.limits.admission import RETRY_HORIZON
 from rota.rules.limits.partitions import Partition
 from rota.stores.base import Feature, Store, WorkerChannel, supports
-from rota.stores.fallback import extended
+from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.limits.registry import LimitRegistry, WithMargins
 from rota.worker.dispatch.claims import Send
@@ -128,6 +128,16 @@ class LimitClaims:
         fetcher.observe_admission(request, AdmissionResult(claimed, {}, 0, False, more, result.next_in))
         if sent.notifications < poller.notifications:
             poller.claim_again()
+
+    def release_timed_out(self) -> None:
+        """Free the permits of timed-out jobs that stay running only to keep their order, if the store can."""
+        if not implements(self._store, "release_permits"):
+            return
+        for attempt, delay in self._slots.delays.copy().items():
+            if delay.outcomes and not delay.has_released_permits:
+                extended(self._store).release_permits(attempt.worker, attempt.job.id, attempt.job.claim, self._app.now())
+                delay.has_released_permits = True
+                self._poller.notify()
 
     def _plain_request(self, worker: str, finishing: bool, frees: bool, can_hand_over: bool) -> ClaimRequest | None:
         """Return the claim of plain jobs to send with the outcomes, if any. `frees` is whether those free permits."""

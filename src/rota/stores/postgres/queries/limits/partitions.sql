@@ -100,6 +100,13 @@ cross join lateral (
 -- Delete permit rows whose jobs have all ended.
 delete from rota_places where id = any(array(select value::bigint from jsonb_array_elements_text(:permit_ids)))
 
+-- name: release_permits
+-- Remove a running job from its permit rows. As for a job that has ended, `taken` stays. This scans all permit rows.
+update rota_places
+set jobs = jobs - :job_id::text
+where jobs ? :job_id::text
+  and exists (select 1 from rota_jobs where id = :job_id and claim = :number and worker = :worker)
+
 -- name: partitions_of_jobs
 -- The partitions in which these jobs may have permits, stored or counted by a worker. This scans all permit rows, but they are
 -- few and it runs rarely.

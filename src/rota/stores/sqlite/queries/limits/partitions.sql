@@ -75,6 +75,13 @@ group by name, key
 -- Delete permit rows whose jobs have all ended.
 delete from rota_places where id in (select value from json_each(:permit_ids))
 
+-- name: release_permits
+-- Remove a running job from its permit rows. As for a job that has ended, `taken` stays. This scans all permit rows.
+update rota_places
+set jobs = json_remove(jobs, '$."' || :job_id || '"')
+where exists (select 1 from json_each(jobs) as permit where permit.key = :job_id)
+  and exists (select 1 from rota_jobs where id = :job_id and claim = :number and worker = :worker)
+
 -- name: partitions_of_jobs
 -- The partitions in which these jobs may have permits. This scans all permit rows, but they are few and it runs rarely.
 select distinct name, key
