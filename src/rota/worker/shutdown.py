@@ -62,13 +62,22 @@ class Shutdown:
         return self._release_at is not None and monotonic() >= self._release_at + by
 
     def step(self) -> None:
-        """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too."""
+        """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too.
+
+        Delayed timeouts are recorded at the deadline, or as soon as no other job keeps the process from exiting.
+        """
         release_jobs(self._slots, self._slots.take_waiting(), "the worker shuts down")
         if self.draining:
             return
         self._ask_to_stop()
-        if not self.past_deadline():
+        if self.past_deadline():
+            self._interrupt()
+        elif self._slots.in_flight or not self._slots.process_exits:
             return
+        for attempt in list(self._slots.delays):  # a kill would lose these outcomes
+            self._slots.end_delay(attempt, gave_up="the worker shuts down")
+
+    def _interrupt(self) -> None:
         is_over = self.past_deadline(_INTERRUPT_GRACE)
         for attempt in list(self._slots.in_flight):
             if not attempt.interrupted:
@@ -76,8 +85,6 @@ class Shutdown:
         if is_over:
             for attempt in list(self._slots.in_flight):
                 self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
-        for attempt in list(self._slots.delays):
-            self._slots.end_delay(attempt, gave_up="the worker shuts down")
 
     def _ask_to_stop(self) -> None:
         if self.draining:

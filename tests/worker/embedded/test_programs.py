@@ -202,3 +202,15 @@ def test_sigterm_runs_the_programs_cleanup_before_it_waits_for_sync_jobs(program
         program.send(signal.SIGTERM)
         assert program.ended() == 143
         assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
+
+
+@on_sqlite
+@pytest.mark.parametrize("command", ["hung_script", "rota worker --app hung_script:app --processes 1 --shutdown-timeout 600"])
+@pytest.mark.slow
+def test_a_dedicated_worker_records_a_timeout_on_sigterm_without_waiting(programs: Programs, command: str) -> None:
+    with Rota(programs.url) as app:
+        job = app.named("pay").using(sequence="account", max_attempts=1).enqueue()
+        program = programs.python("-m", *command.split())
+        program.has_said("Its job stays running")
+        program.send(signal.SIGTERM)
+        assert (program.ended(), job.refresh().status) == (0, State.FAILED)
