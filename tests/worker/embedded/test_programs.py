@@ -214,3 +214,15 @@ def test_a_dedicated_worker_records_a_timeout_on_sigterm_without_waiting(program
         program.has_said("Its job stays running")
         program.send(signal.SIGTERM)
         assert (program.ended(), job.refresh().status) == (0, State.FAILED)
+
+
+@on_sqlite
+@pytest.mark.slow
+def test_sigterm_leaves_no_task_on_the_programs_loop(programs: Programs) -> None:
+    with Rota(programs.url) as app:
+        app.named("charge").using(queue="mail").enqueue()
+        program = programs.script("awaiting_script.py")
+        program.has_said("the program is ready")
+        program.has_said("a charge has begun")
+        program.send(signal.SIGTERM)
+        assert program.ended() == 143

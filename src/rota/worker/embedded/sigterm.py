@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import _thread
-import math
 import signal
 import sys
 import time
@@ -95,16 +94,22 @@ class SigtermHandler:
                 loop.call_soon_threadsafe(self._exit_if_due)
 
     def _exit_with_loop(self, loop: AbstractEventLoop) -> None:
-        """Exit even if the main coroutine returns first. `asyncio.run` then cancels all tasks, which get to clean up."""
+        """Exit even if the main coroutine returns first. `asyncio.run` then cancels all tasks, which get to clean up.
+
+        This starts no task of its own, because the program may await all tasks.
+        """
         import asyncio
 
-        def cancelled(_: object) -> None:
-            if others := asyncio.all_tasks(loop):
-                asyncio.gather(*others, return_exceptions=True).add_done_callback(lambda _: self._exit_if_due())
-            else:
-                self._exit_if_due()
+        at_signal = asyncio.all_tasks(loop)
 
-        loop.create_task(asyncio.sleep(math.inf)).add_done_callback(cancelled)
+        def exit_after_tasks(_ended: object = None) -> None:
+            for task in asyncio.all_tasks(loop):
+                if task in at_signal or task.cancelling():
+                    task.add_done_callback(exit_after_tasks)
+                    return
+            self._exit_if_due()
+
+        exit_after_tasks()
 
     def _exit_if_due(self) -> None:
         if self._is_exit_due:
