@@ -1,11 +1,13 @@
-"""Only the modules that the design page lists read other code's source, bytecode or other threads, or replace its parts."""
+"""Only the modules that the design page lists read other code's source, bytecode, objects or threads, or replace its parts."""
 
 import re
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
 INSPECTS = re.compile(
-    r"^import (ast|dis)$|\.f_locals|_current_frames|\.__class__ = |callHandlers = |_pre_setup = ", re.MULTILINE
+    r"^import (ast|dis)$|\.f_locals|_current_frames|\.__class__ = |callHandlers = |_pre_setup = "
+    r"|__closure__|closure_values\(|co_names|object\.__getattribute__\(",
+    re.MULTILINE,
 )
 HARMLESS = {"_utils/exceptions.py"}
 """It only makes a finished frame drop its variables."""

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
+from collections import namedtuple
 from contextvars import Context
 
 import psycopg
@@ -30,6 +31,7 @@ REFUSE_COMMIT = (
     "create constraint trigger refuse after insert on late initially deferred for each row execute function pg_temp.refuse()",
     "insert into late values (1)",
 )
+Order = namedtuple("Order", "id")
 
 
 @pytest.fixture
@@ -126,6 +128,28 @@ def test_a_closure_over_constants_is_repeated_without_the_code_around_it(work: W
     order.enqueue(1)
     work.app.drain()
     assert (mails, rows(work.shop)) == ([1], [1])
+
+
+@PSYCOPG
+def test_an_unchanged_object_does_not_repeat_the_step_around_a_conflict(work: Work) -> None:
+    calls = []
+
+    @work.app.task
+    def checkout() -> None:
+        def book(order: Order) -> None:
+            calls.append("book")
+            if len(calls) == 2:
+                work.db.get().execute(DEADLOCK)
+
+        def pay() -> None:
+            calls.append("pay")
+            current_job().step("book", book, Order(1))
+
+        current_job().step("pay", pay)
+
+    job = checkout.enqueue()
+    work.app.drain()
+    assert (job.refresh().status, calls) == ("succeeded", ["pay", "book", "book"])
 
 
 @PSYCOPG

@@ -3,9 +3,9 @@
 import asyncio
 import itertools
 import threading
-from collections import defaultdict
+from collections import defaultdict, namedtuple
 from dataclasses import dataclass
-from functools import partial
+from functools import partial, wraps
 from unittest.mock import MagicMock
 
 import pytest
@@ -49,6 +49,7 @@ CALLS = {
     "closure": lambda rows: (lambda: load(rows),),
     "default": lambda rows: (lambda rows=rows: load(rows),),
     "partial": lambda rows: (partial(load, rows),),
+    "keyword of a partial": lambda rows: (partial(load, rows=rows),),
 }
 LOCKED = Reader([1, 2])
 LOCKED.lock = threading.Lock()
@@ -72,7 +73,35 @@ class Model(metaclass=Unhashable):
     pass
 
 
+def synchronized(method):
+    lock = threading.Lock()
+
+    @wraps(method)
+    def wrapper(self):
+        with lock:
+            return method(self)
+
+    return wrapper
+
+
+class Gateway:
+    @synchronized
+    def load(self) -> list[int]:
+        return load([1, 2])
+
+
+def normalize(user) -> list[int]:
+    user["name"] = user["name"].lower()
+    return load([1, 2])
+
+
+GATEWAY = Gateway()
+Pair = namedtuple("Pair", "first second")
 FRESH_CALLS = {
+    "decorated method of a global": lambda: (GATEWAY.load,),
+    "named tuple": lambda: (load, Pair(1, 2)),
+    "many values": lambda: (lambda ids: load(ids[1:3]), list(range(9_000))),
+    "equal text": lambda: (normalize, {"name": "ada"}),
     "proxy": lambda: (Remote(),),
     "mock": lambda: (lambda gateway: load([1, 2]), MagicMock()),
     "unhashable class": lambda: (lambda model: load([1, 2]), Model()),
@@ -100,6 +129,42 @@ def run_import(app, make_call, **options):
 def test_the_task_makes_new_arguments_for_an_immediate_retry(app, kind):
     job, runs = run_import(app, CALLS[kind])
     assert (job.result(), runs) == ([1, 2], 2)
+
+
+@pytest.mark.parametrize(
+    ("make_call", "cause"),
+    [
+        (CALLS["method"], "Rota cannot tell whether it has changed an input of the class Reader"),
+        (lambda _: (lambda ids, pair: load(pair.first), [7], Pair({"rows": [1]}, 2)), "an input of the class Pair has changed"),
+        (lambda _: (load, [[0] * 6_000, [0] * 6_000]), "Rota cannot tell whether it has changed an input of the class list"),
+    ],
+)
+def test_one_warning_names_the_input_for_which_the_task_runs_again(app, caplog, make_call, cause):
+    run_import(app, make_call, max_attempts=2)
+    (warning,) = (each for each in caplog.messages if "the whole task is run again" in each)
+    assert f"the step 'load', because {cause}: make that inside the step's function, or put" in warning
+
+
+def test_a_global_argument_that_the_task_fills_is_filled_again(app, monkeypatch):
+    def make_call(_):
+        monkeypatch.setitem(RESOURCES, "rows", [1, 2])
+        return load, RESOURCES
+
+    job, _ = run_import(app, make_call, max_attempts=2)
+    assert job.result() == [1, 2]
+
+
+def test_a_step_that_cannot_be_repeated_takes_no_snapshot(app, monkeypatch):
+    monkeypatch.setattr("rota.execution.steps.attempts.declared_transactions", set())  # other tests have left some
+    monkeypatch.delattr("rota.execution.steps.inputs.Snapshot")
+
+    @app.task(keep_result=True)
+    def count() -> int:
+        return current_job().step("plain", len, [1]) + current_job().using(max_attempts=1).step("once", len, [1])
+
+    job = count.enqueue()
+    app.drain()
+    assert job.refresh().status == "succeeded"
 
 
 def load_from_resource() -> list[int]:

@@ -3,9 +3,9 @@
 Between its attempts, such a step looks to the replay like one call that has not ended yet. Only the error of the last attempt
 becomes the step's error.
 
-A failed call may have consumed its arguments. The task therefore runs again to make new arguments, unless the old ones are
-known to be fresh. Where a replay would itself do harm, the task runs again only if there is evidence that the arguments were
-used or changed.
+A failed call may have consumed its arguments. The step is called again if the snapshot of its inputs is complete and
+unchanged. Otherwise the task runs again, to make new inputs. Where a replay would itself do harm, the task runs again only if
+there is evidence that the inputs were used or changed.
 
 A "repeat" is another call after a transaction conflict. It counts as part of the same attempt.
 """
@@ -44,6 +44,7 @@ from rota.rules.retry import RetryPolicy
 from rota.rules.retry.conflicts import conflict_delay, may_repeat
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import refusal
+from rota.tasks.resources.resource import declared_transactions
 from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
@@ -86,14 +87,19 @@ class StepAttempts:
         self._park = park
         self._repeats = journal.replay_state.conflicts.get(call.step, 0)
         """How often the running attempt was repeated after a conflict."""
-        self._needs_new_inputs = False
-        """Whether a call has failed in this run, and the next call must not get the same argument objects."""
+        self._replay_reason: str | None = None
+        """Why the next call needs a new run of the task, and the remedy."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         self._lasting = Lasting(run.attempt.task.function)
+        if self._options is None:
+            if declared_transactions and run.job.max_attempts > 1:
+                inputs.take_snapshot(self._lasting)
+        elif self._options.max_attempts > 1:
+            inputs.take_snapshot(self._lasting)
+            inputs.note_members()
         if options is not None:
             call.has_attempts = True
-            inputs.note_state(self._lasting)
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
                 run.fail(error)
 
@@ -105,10 +111,11 @@ class StepAttempts:
         last = None if self._options is None else self._last()
         if last is not None:
             await self._wait_until_due(last)
-        if self._needs_new_inputs:
+        if self._replay_reason:
+            self._log_replay()
             await self._end_run(last)
         calls_in_this_run = self._call.number
-        if calls_in_this_run and not self._inputs.are_fresh(self._lasting):
+        if calls_in_this_run and self._inputs.doubt(self._lasting):
             log.warning(
                 "job %s (%s): the step %r is called again with the objects of its failed call: "
                 "make any object that a call consumes inside the step's function",
@@ -189,7 +196,7 @@ class StepAttempts:
         if is_last:
             call.failed_attempts = last.number
             return False
-        self._needs_new_inputs = not self._may_reuse_inputs(error, resources, avoids_replay=not self._is_alone())
+        self._replay_reason = self._reason_for_new_inputs(error, resources, avoids_replay=not self._is_alone())
         return True
 
     async def _repeat(self, error: Exception, resources: StepResources) -> bool:
@@ -206,41 +213,51 @@ class StepAttempts:
         must_roll_back, is_locked = await resources.after_error(self._inputs)
         if must_roll_back and run.client.app.eager:
             return False
-        # A step with inner steps can be repeated only in a new run, because a run calls each inner step once.
-        if must_roll_back or call.has_inner or not self._may_reuse_inputs(error, resources):
-            if run.attempt.task.at_most_once:
-                return False
-            self._needs_new_inputs = True
+        if must_roll_back:
+            self._replay_reason = "the transaction around it must roll back: open that inside the step's function"
+        elif call.has_inner:
+            self._replay_reason = "a run calls each of its inner steps only once: move them out of the step"
+        else:
+            self._replay_reason = self._reason_for_new_inputs(error, resources)
+        if self._replay_reason and run.attempt.task.at_most_once:
+            return False
         self._repeats += 1
         log.warning(
             "job %s (%s): the step %r runs again, because its transaction was in conflict with another: %s",
             run.job.id, run.job.task, call.step, failure_of(error).reason,
         )  # fmt: skip
-        if self._needs_new_inputs:
+        if self._replay_reason:
             self._journal.count_conflicts(call.step, self._repeats)
             if (must_roll_back or is_locked) and not run.client.app.eager:
+                self._log_replay()
                 raise Suspend(0, self._reason(_CONFLICT), rolls_back=must_roll_back)
         return True
 
-    def _may_reuse_inputs(self, error: Exception, resources: StepResources, *, avoids_replay: bool = False) -> bool:
-        """Return whether the next call may get the same arguments, and the same per-job resources of the task.
+    def _reason_for_new_inputs(self, error: Exception, resources: StepResources, *, avoids_replay: bool = False) -> str | None:
+        """Return why the next call must not get the same arguments or per-job resources, or `None` if it may."""
+        if resources.own.shared and not self._run.attempt.task.at_most_once:
+            return "it has used a per-job resource of the task: open that only inside the step's function"
+        doubt = self._inputs.doubt(self._lasting)
+        if doubt is None or self._accepts_doubt(error, avoids_replay=avoids_replay):
+            return None
+        return f"{doubt}: make that inside the step's function"
 
-        With `avoids_replay`, or if the task itself would not be retried after this error, the inputs need only seem untouched.
-        Otherwise they must be known to be fresh.
-        """
+    def _accepts_doubt(self, error: Exception, *, avoids_replay: bool) -> bool:
+        """Return whether the next call gets the same inputs although they are in doubt, because a replay would do harm."""
         job, task = self._run.job, self._run.attempt.task
         if task.at_most_once:
-            # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
             return not self._inputs.are_used()
-        if resources.own.shared:  # the function has asked for a resource that was opened outside the step
-            return False
-        if self._inputs.are_fresh(self._lasting):
-            return True
         if self._call.flow is not self._run.attempt.thread_or_task and self._inputs.have_only_grown():
             return True  # other branches may collect their results there, and a replay would skip their saved steps
         if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
             return self._inputs.seem_untouched(self._lasting)
         return False
+
+    def _log_replay(self) -> None:
+        log.warning(
+            "job %s (%s): the whole task is run again to repeat the step %r, because %s, or put the task's effects into steps",
+            self._run.job.id, self._run.job.task, self._call.step, self._replay_reason,
+        )  # fmt: skip
 
     def _is_alone(self) -> bool:
         """Return whether the task function itself has called this step, and no other call is in progress.

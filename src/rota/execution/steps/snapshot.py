@@ -19,13 +19,14 @@ from uuid import UUID
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.resources.kept import resource_values
 
-_MAX_VALUES = 1_000
-"""Bounds the cost of a snapshot, which every call of a step with retries pays."""
-IMMUTABLE = (str, int, float, NoneType, bool, bytes, Decimal, UUID, date, datetime, time, timedelta)
+_MAX_VALUES = 10_000
+"""Bounds the cost of a snapshot, which every call of a step pays if it may be repeated."""
+_IMMUTABLE = (str, int, float, NoneType, bool, bytes, Decimal, UUID, date, datetime, time, timedelta)
 _NOT_INPUTS = (Enum, PurePath, ModuleType, CurrentJob, logging.Logger)
 _NOT_INPUT_MODULES = ("asyncio.locks", "unittest.mock")
 """Other branches change a semaphore during the call, and a `MagicMock` only looks like an iterator."""
 _COLLECTIONS = (list, tuple, set, frozenset, deque)
+_FUNCTIONS = (FunctionType, MethodType, BuiltinMethodType)
 
 
 class Lasting:
@@ -38,6 +39,8 @@ class Lasting:
         if issubclass(type(value), type):
             return "<locals>" not in value.__qualname__
         if type(value) is FunctionType and _is_declared_in_module(value):
+            return True
+        if type(value) is MethodType and value.__self__ in self:
             return True
         return id(value) in self._variables
 
@@ -58,39 +61,55 @@ class Snapshot:
     def __init__(self, roots: Iterable[object], lasting: Lasting) -> None:
         self._lasting = lasting
         self._objects = list(roots)
-        self._member_counts: list[int] = []
+        self._inputs = list(self._objects)
+        """For each object, the input that leads to it: an argument, or what a function is bound to or closes over."""
+        self._member_counts: dict[int, int] = {}
+        """By the index of an object."""
         self.opaque: list[object] = []
         """The objects whose state cannot be read, such as iterators and those of C extensions."""
-        self.is_complete = self._expand() and not self.opaque
-        """Whether the snapshot has all the state."""
+        self.incomplete: list[type] = []
+        """The classes of the inputs that have an opaque object, or too many objects."""
+        self._expand()
 
-    def matches(self, other: Snapshot) -> bool:
-        """Return whether both have the same objects in the same places."""
-        return self._member_counts == other._member_counts and list(map(id, self._objects)) == list(map(id, other._objects))
+    def first_change(self, later: Snapshot) -> type | None:
+        """Return the class of the first input that has changed, or `None` if none has."""
+        for index, (old, new) in enumerate(zip(self._objects, later._objects, strict=True)):
+            if not _is_same(old, new) or self._member_counts.get(index) != later._member_counts.get(index):
+                return type(self._inputs[index])
+        return None
 
-    def _expand(self) -> bool:
-        """Add the members of each object, and theirs in turn. Return false if there are too many."""
+    def _expand(self) -> None:
+        """Add the members of each object, and theirs in turn, until there are too many."""
         seen: set[int] = set()
-        for value in self._objects:  # the list grows meanwhile
+        for index, value in enumerate(self._objects):  # the list grows meanwhile
             if is_constant(value) or id(value) in seen:
                 continue
             seen.add(id(value))
             if value in self._lasting:
                 continue
+            source = self._inputs[index]
             if (members := _members(value)) is None:
                 self.opaque.append(value)
+                self.incomplete.append(type(source))
                 continue
             if len(self._objects) + len(members) > _MAX_VALUES:
-                return False
+                self.incomplete.append(type(source))
+                return
             self._objects += members
-            self._member_counts.append(len(members))
-        return True
+            self._inputs += members if type(source) in _FUNCTIONS else [source] * len(members)
+            self._member_counts[index] = len(members)
+
+
+def _is_same(old: object, new: object) -> bool:
+    return old is new or (type(old) is type(new) and type(old) in (str, bytes, int, float) and old == new)
 
 
 def is_constant(value: object) -> bool:
     """Return whether a call cannot use this value up."""
     kind = type(value)
-    if kind in IMMUTABLE:
+    if kind is dict or kind is list:  # the commonest values skip the slow checks
+        return False
+    if kind in _IMMUTABLE:
         return True
     if isinstance(kind, Hashable) and issubclass(kind, _NOT_INPUTS):  # `issubclass` may hash the class
         return True
@@ -143,6 +162,8 @@ def _members(value: Any) -> list[object] | None:
         return [*value.keys(), *value.values()] if len(value) <= _MAX_VALUES else None
     if kind in _COLLECTIONS:
         return list(value) if len(value) <= _MAX_VALUES else None
+    if issubclass(kind, tuple):  # a named tuple
+        return [kind, instance_dict(value), *tuple.__iter__(value)]
     if kind is FunctionType:
         return [*closure_values(value), value.__defaults__, value.__kwdefaults__, vars(value)]
     if kind is MethodType:
