@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import sys
-from collections import namedtuple
+from collections import deque, namedtuple
 from contextvars import Context
 
 import psycopg
@@ -150,6 +150,31 @@ def test_an_unchanged_object_does_not_repeat_the_step_around_a_conflict(work: Wo
     job = checkout.enqueue()
     work.app.drain()
     assert (job.refresh().status, calls) == ("succeeded", ["pay", "book", "book"])
+
+
+@PSYCOPG
+@pytest.mark.parametrize("change", ["drains a lasting queue", "fills a set in a branch"])
+def test_a_conflict_of_a_step_without_retries_loses_no_rows(work: Work, change: str) -> None:
+    calls, inbox = [], deque()
+
+    @work.app.task
+    def restock() -> None:
+        def load(inbox: deque, seen: set) -> None:
+            calls.append([row for row in inbox if row not in seen])
+            if change == "drains a lasting queue":
+                inbox.clear()
+            else:
+                seen.update(inbox)
+            if len(calls) == 1:
+                work.db.get().execute(DEADLOCK)
+
+        inbox.clear()
+        inbox.append(1)
+        asyncio.run(current_job().astep("load", load, inbox, set()))
+
+    restock.enqueue()
+    work.app.drain()
+    assert calls == [[1], [1]]
 
 
 @PSYCOPG

@@ -92,6 +92,7 @@ class Gateway:
 
 def normalize(user) -> list[int]:
     user["name"] = user["name"].lower()
+    user["tags"] = sorted(user["tags"])
     return load([1, 2])
 
 
@@ -101,7 +102,7 @@ FRESH_CALLS = {
     "decorated method of a global": lambda: (GATEWAY.load,),
     "named tuple": lambda: (load, Pair(1, 2)),
     "many values": lambda: (lambda ids: load(ids[1:3]), list(range(9_000))),
-    "equal text": lambda: (normalize, {"name": "ada"}),
+    "equal values": lambda: (normalize, {"name": "ada", "tags": [1, 2]}),
     "proxy": lambda: (Remote(),),
     "mock": lambda: (lambda gateway: load([1, 2]), MagicMock()),
     "unhashable class": lambda: (lambda model: load([1, 2]), Model()),

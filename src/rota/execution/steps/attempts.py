@@ -92,12 +92,9 @@ class StepAttempts:
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
         self._lasting = Lasting(run.attempt.task.function)
-        if self._options is None:
-            if declared_transactions and run.job.max_attempts > 1:
-                inputs.take_snapshot(self._lasting)
-        elif self._options.max_attempts > 1:
-            inputs.take_snapshot(self._lasting)
-            inputs.note_members()
+        max_attempts = run.job.max_attempts if self._options is None else self._options.max_attempts
+        if max_attempts > 1 and (options is not None or declared_transactions):
+            inputs.note_state(self._lasting)
         if options is not None:
             call.has_attempts = True
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
@@ -247,7 +244,8 @@ class StepAttempts:
         job, task = self._run.job, self._run.attempt.task
         if task.at_most_once:
             return not self._inputs.are_used()
-        if self._call.flow is not self._run.attempt.thread_or_task and self._inputs.have_only_grown():
+        is_in_branch = self._call.flow is not self._run.attempt.thread_or_task
+        if is_in_branch and self._call.has_attempts and self._inputs.have_only_grown():
             return True  # other branches may collect their results there, and a replay would skip their saved steps
         if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
             return self._inputs.seem_untouched(self._lasting)

@@ -34,14 +34,11 @@ class StepInputs:
         self._lengths: list[tuple[Sized, int]] = []
         self._before: Snapshot | None = None
 
-    def take_snapshot(self, lasting: Lasting) -> None:
-        """Remember the state of the inputs. Call this before the function."""
-        self._before = self._snapshot(lasting)
-
-    def note_members(self) -> None:
+    def note_state(self, lasting: Lasting) -> None:
         """Remember the objects that the function can reach, and the lengths of containers. Call this before the function."""
         self._reached = list(self._reachable())
         self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
+        self._before = self._snapshot(lasting)
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
@@ -53,7 +50,7 @@ class StepInputs:
     def doubt(self, lasting: Lasting) -> str | None:
         """Return why a second call might get other inputs than a new run of the task would give it, or `None`."""
         if self._before is None:
-            return "no transaction was declared when it began, so Rota cannot judge its input"
+            return "its transaction was not declared at import, so Rota cannot judge its input"
         if self._before.incomplete:
             return f"Rota cannot tell whether it has changed an input of the class {self._before.incomplete[0].__name__}"
         if (changed := self._before.first_change(self._snapshot(lasting))) is not None:

@@ -74,7 +74,8 @@ class Snapshot:
     def first_change(self, later: Snapshot) -> type | None:
         """Return the class of the first input that has changed, or `None` if none has."""
         for index, (old, new) in enumerate(zip(self._objects, later._objects, strict=True)):
-            if not _is_same(old, new) or self._member_counts.get(index) != later._member_counts.get(index):
+            count = self._member_counts.get(index)
+            if count != later._member_counts.get(index) or not _is_same(old, new, has_members=count is not None):
                 return type(self._inputs[index])
         return None
 
@@ -100,8 +101,16 @@ class Snapshot:
             self._member_counts[index] = len(members)
 
 
-def _is_same(old: object, new: object) -> bool:
-    return old is new or (type(old) is type(new) and type(old) in (str, bytes, int, float) and old == new)
+def _is_same(old: object, new: object, *, has_members: bool) -> bool:
+    """Compare plain data by value, and other objects by identity. The caller compares the members."""
+    if old is new:
+        return True
+    kind = type(old)
+    if kind is not type(new):
+        return False
+    if kind in _IMMUTABLE:
+        return old == new
+    return has_members and kind in (dict, *_COLLECTIONS)
 
 
 def is_constant(value: object) -> bool:
