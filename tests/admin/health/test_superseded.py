@@ -93,6 +93,8 @@ def test_snoozes_and_errors_that_a_successor_made_up_for_do_not_count(site: Site
 def test_errors_do_not_count_while_the_key_polls(site: Site, outcome: str) -> None:
     site.run("error", 3)
     site.run(outcome)
+    assert site.has_outage()
+    site.run(outcome, gap=301)
     assert not site.has_outage()
     site.rebuild.enqueue("shop", "error")
     assert not site.has_outage()
@@ -102,25 +104,25 @@ def test_errors_do_not_count_while_the_key_polls(site: Site, outcome: str) -> No
 
 @pytest.mark.all_stores
 def test_the_outage_ends_once_a_successor_saves_a_step_and_sleeps(site: Site) -> None:
-    outages = []
-
     @site.app.task(key=lambda site, outcome: site, replace=True, retry="1h")
     def remind(site: str, outcome: str) -> None:
         if outcome == "error":
             raise OSError
-        note_outage()
         current_job().step("price", int)
-        note_outage()
         current_job().sleep("wait", "1d")
-
-    def note_outage() -> None:
-        outages.append(site.has_outage())
 
     site.rebuild = remind
     site.run("error", 3)
     site.run("success")
-    note_outage()
-    assert outages == [True, False, False]
+    site.clock.forward(301)
+    assert not site.has_outage()
+
+
+def test_polls_that_fill_the_examined_jobs_are_an_outage(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+    site.run("retry", 8)
+    assert not site.has_outage()
+    monkeypatch.setattr(failures, "MAX_EXAMINED", 6)
+    assert site.has_outage()
 
 
 def test_the_outage_outlasts_a_success_of_another_key_and_ends_with_a_cancel(site: Site) -> None:

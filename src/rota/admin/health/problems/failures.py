@@ -341,10 +341,12 @@ def find_outages(
     last_failures = [(task, jobs[0].failed_at) for task, jobs in failed.items()]
     troubles = expiries + last_failures
     pushed_out = []
+    listed_since = 0
     # If the list of cancelled jobs is full, newer cancellations may have pushed superseded jobs out of it.
     if len(cancelled) >= MAX_EXAMINED:
-        pushed_out = hidden_cancellations(store, history_by_span[RECENT], totals, cancelled[-1].finished_at or 0)
-    chains = failing_chains(store, [*cancelled, *pushed_out])
+        listed_since = cancelled[-1].finished_at or 0
+        pushed_out = hidden_cancellations(store, history_by_span[RECENT], totals, listed_since)
+    chains = failing_chains(store, [*cancelled, *pushed_out], listed_since=listed_since, quiet_since=now - _ONGOING)
     has_symptoms = (
         retrying
         or chains

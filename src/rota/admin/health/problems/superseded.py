@@ -15,7 +15,6 @@ from rota._utils.clock import Micros
 from rota.admin.search import Search, search_jobs
 from rota.model import Activity, JobRow, State
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob
-from rota.rules.steps.names import split_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
@@ -35,10 +34,13 @@ class Chain(Struct, frozen=True):
     """The last job, which stands for all of them."""
 
 
-def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
+def failing_chains(store: Store, cancelled: Sequence[JobRow], *, listed_since: Micros, quiet_since: Micros) -> list[Chain]:
     """Return the chains among these jobs that have a failed attempt.
 
-    A chain is left out if its last successor has succeeded or recovered, or if someone has cancelled or deleted that successor.
+    A chain is left out if its last successor has succeeded, or if someone has cancelled or deleted that successor. So is a
+    chain that has recovered: its last run polled or snoozed, and none has failed after `quiet_since`.
+
+    Jobs that were cancelled before `listed_since` may be missing.
     """
     superseded = {job.id: job for job in cancelled if job.superseded_by is not None}
     if not superseded:
@@ -63,32 +65,31 @@ def failing_chains(store: Store, cancelled: Sequence[JobRow]) -> list[Chain]:
             last_run = max(last_run, job.id, key=lambda id: ended_at.get(id, 0))
             if error_types.get(job.id) and job.id in ended_at:
                 failures.append(FailedJob(job.id, job.task, job.queue, ended_at[job.id], error_types[job.id], error=""))
-        if _polls_of_one_job(failures, superseded) < successor.max_attempts:
-            if error_types.get(last_run) == RETRY and successor.state is not State.FAILED:
-                continue
+        polls = [job for job in failures if job.error_type == RETRY]
+        may_poll = _attempts_of_one_job(polls, superseded, listed_since) < successor.max_attempts
+        if may_poll:
             failures = [job for job in failures if job.error_type != RETRY]
-        if not failures or _runs_past_a_step(store, successor):
+        if not failures:
             continue
-        if error_types.get(last_run) or not _was_snoozed(store, last_run):
-            chains.append(Chain(failures, successor))
+        is_quiet = successor.state is not State.FAILED and all(job.failed_at < quiet_since for job in failures)
+        is_polling = may_poll and error_types.get(last_run) == RETRY
+        if is_quiet and (is_polling or (not error_types.get(last_run) and _was_snoozed(store, last_run))):
+            continue
+        chains.append(Chain(failures, successor))
     return chains
 
 
-def _polls_of_one_job(failures: Sequence[FailedJob], superseded: Mapping[str, JobRow]) -> int:
+def _attempts_of_one_job(polls: Sequence[FailedJob], superseded: Mapping[str, JobRow], listed_since: Micros) -> int:
     """Count the attempts that a single job would have used for these polls. It would have waited until each retry was due."""
-    polls = due = 0
-    for job in sorted(failures, key=lambda job: job.failed_at):
-        if job.error_type == RETRY and job.failed_at >= due:
-            polls += 1
+    attempts = due = 0
+    for job in sorted(polls, key=lambda job: job.failed_at):
+        if job.failed_at >= due:
+            attempts += 1
             due = superseded[job.id].due
-    return polls
-
-
-def _runs_past_a_step(store: Store, job: JobRow) -> bool:
-    """Return whether the job is running, and has saved the result of a step."""
-    if job.state is not State.RUNNING:
-        return False
-    return any(tag == "" for _, tag in (split_name(link.name) for link in previews(store).steps(job.id)))
+            delay = due - job.failed_at
+            if job.failed_at - delay < listed_since:  # any number of earlier polls may be missing
+                return len(polls)
+    return attempts
 
 
 def _was_snoozed(store: Store, id: str) -> bool:
