@@ -19,6 +19,7 @@ pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it"),
 ]
+on_both_apps = pytest.mark.parametrize("run", ["project app", "own app"], indirect=True)
 
 SET_UP = """
 import django
@@ -64,7 +65,7 @@ def nightly(name="nightly"):
 
 
 @pytest.fixture
-def run(postgres_server: PostgresServer, folder: Path) -> Iterator[Callable[[str], str]]:
+def run(postgres_server: PostgresServer, folder: Path, request: pytest.FixtureRequest) -> Iterator[Callable[[str], str]]:
     """Run a program after `SET_UP`, in a project with the tenants acme and bolt."""
     (folder / "shop/models.py").write_text(MODELS)
     shared = ["django_tenants", "django.contrib.contenttypes", "rota.django", "shop"]
@@ -78,6 +79,9 @@ def run(postgres_server: PostgresServer, folder: Path) -> Iterator[Callable[[str
             "TENANT_MODEL": "shop.Client",
             "TENANT_DOMAIN_MODEL": "shop.Domain",
         }
+        if getattr(request, "param", None) == "own app":
+            (folder / "own.py").write_text(f"from rota import Rota\napp = Rota({url!r})")
+            settings["TASKS"] = {"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"app": "own.app"}}}
         yield lambda program: python(folder, "-c", SET_UP + program, **settings)
 
 
@@ -181,6 +185,7 @@ own, foreign, public = (enqueue_in(name, key="k", sequence="s") for name in ("bo
 """
 
 
+@on_both_apps
 def test_a_confined_tenant_reaches_only_its_own_jobs(run: Callable[[str], str]) -> None:
     run(f"""
 tenants.instrument(confine=True)
@@ -279,6 +284,7 @@ with schema_context("bolt"), app.beside():
 """)
 
 
+@on_both_apps
 def test_every_public_method_is_classified_and_those_that_cover_the_store_are_refused(run: Callable[[str], str]) -> None:
     run(f"""
 tenants.instrument(confine=True)
@@ -301,6 +307,12 @@ with schema_context("bolt"):
         for method in (getattr(app, name), async_to_sync(getattr(app, "a" + name))):
             with raises(ConfigError, "inside schema_context"):
                 method(*args)
+    by_id = dict.fromkeys("cancel delete explain get retry".split(), {{}})
+    by_id |= dict(edit={{"priority": 1}}, signal={{"name": "go"}})
+    for name, kwargs in by_id.items():
+        for method in (getattr(app, name), async_to_sync(getattr(app, "a" + name))):
+            with raises(JobNotFound, "no job"):
+                method(foreign.id, **kwargs)
 app.stats()
 
 from httpx import ASGITransport, AsyncClient
@@ -499,9 +511,9 @@ tenants.instrument()
 for name in ("acme", "bolt"):
     for_tenant(name).save_schedule(nightly(f"weekly-{name}"), "own name")
     for_tenant(name).save_schedule(nightly(), "same name")
-names = ["rota.tenant:acme:nightly", "weekly-acme", "rota.tenant:bolt:nightly", "weekly-bolt"]
+names = ["rota.tenant:acme:nightly", "rota.tenant:bolt:nightly", "weekly-acme", "weekly-bolt"]
 assert [each.name for each in app.schedules()] == names
-assert [each.name for each in app.schedules(after=("note", "weekly-acme"))] == names[2:]
+assert [each.name for each in app.schedules(after=("note", "weekly-acme"))] == names[3:]
 assert [each.name for each in app.schedules(name="weekly-bolt")] == ["weekly-bolt"]
 """)
 
@@ -533,4 +545,109 @@ for pk in (98, 99):
     app.jobs()
     Case()(result := TestResult())
     assert result.wasSuccessful(), result.errors + result.failures
+""")
+
+
+def test_without_confine_a_job_is_awaited_after_its_view_has_returned(run: Callable[[str], str]) -> None:
+    run("""
+import asyncio
+from asgiref.sync import sync_to_async
+tenants.instrument()
+job = for_tenant("acme").enqueue("job")
+
+async def main():
+    responded = asyncio.Event()
+
+    async def background():
+        await responded.wait()
+        await job.asignal("go"), await job.apost("inbox"), await job.acancel()
+        return await job.await_()
+
+    async def view():
+        return asyncio.create_task(background())
+
+    task = await sync_to_async(lambda: async_to_sync(view)())()
+    responded.set()
+    assert (await task).status == "cancelled"
+
+asyncio.run(main())
+""")
+
+
+def test_an_async_call_by_name_computes_its_key_in_the_tenant(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+
+@app.task(name="keyed", key=lambda n: connection.schema_name)
+def keyed(n: int) -> None: ...
+
+with schema_context("acme"):
+    assert async_to_sync(app.asend)("keyed", 1).key == keyed.enqueue(1).key
+""")
+
+
+def test_a_deleted_tenants_schedule_does_not_compete_for_its_name(run: Callable[[str], str]) -> None:
+    run("""
+for_tenant("acme").save_schedule(nightly("old"), "stored without a prefix")
+tenants.instrument()
+for_tenant("acme").save_schedule(nightly(), "leftover")
+Client.objects.filter(schema_name="acme").update(id=99)
+for name in ("nightly", "old"):
+    for_tenant("acme").save_schedule(nightly(name), name)
+    assert app.pause_schedule(note, name)
+assert log.getvalue().count("lasting key can run again") == 1
+leftovers = [each.name for each in app.schedules() if each.status != "paused"]
+assert leftovers == ["rota.tenant:acme:nightly", "rota.tenant:acme:old"]
+assert all(app.delete_schedule(note, name) for name in leftovers)
+assert [(each.name, each.status) for each in app.schedules()] == [("nightly", "paused"), ("old", "paused")]
+Client.objects.filter(schema_name="acme").update(schema_name="gone")
+assert app.delete_schedule(note, "nightly")
+""")
+
+
+def test_pages_list_every_schedule_once_while_the_caller_deletes_them(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+for name in ("acme", "bolt"):
+    for schedule in (f"daily-{name}", f"weekly-{name}", "shared", "with:the:public"):
+        for_tenant(name).save_schedule(nightly(schedule), f"{schedule} in {name}")
+note.save_schedule(nightly("with:the:public"), "public")
+expected = [each.job.args for each in app.schedules()]
+for deletes in (False, True):
+    listed, after = [], None
+    while page := app.schedules(after=after, limit=1):
+        listed.append(page[0].job.args)
+        after = "note", page[0].name
+        if deletes:
+            assert app.delete_schedule(*after)
+    assert listed == expected and len(listed) == 9, listed
+""")
+
+
+def test_check_names_the_schedules_that_stay_paused_for_a_restored_tenant(run: Callable[[str], str]) -> None:
+    run("""
+def reported():
+    return [each.text for each in app.check() if each.subject == "restored tenants"]
+
+tenants.instrument()
+for_tenant("acme").save_schedule(nightly(), "nightly")
+Client.objects.filter(schema_name="acme").update(schema_name="gone")
+run_until(1)
+assert reported() == []
+Client.objects.filter(schema_name="gone").update(schema_name="acme")
+for_tenant("acme").save_schedule(nightly(), "saved again")
+assert "rota.tenant:acme:nightly of note" in reported()[0]
+assert app.resume_schedule(note, "nightly") and app.pause_schedule(note, "nightly")
+assert reported() == []
+""")
+
+
+@on_both_apps
+def test_the_call_that_imports_the_task_modules_is_confined(run: Callable[[str], str]) -> None:
+    run("""
+from rota import JobNotFound
+job = for_tenant("acme").enqueue("job")
+app._packages.pending += (lambda: tenants.instrument(confine=True) or True,)
+with schema_context("bolt"), raises(JobNotFound, "no job"):
+    async_to_sync(app.asignal)(job.id, "go")
 """)

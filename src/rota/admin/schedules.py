@@ -6,7 +6,7 @@ store. A schedule's full name is its name in the store, which may begin with a t
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import suppress
 from itertools import islice
 from typing import Any, Literal
@@ -153,31 +153,35 @@ def schedules(
     now: Micros | None,
     wanted: Selection | None = None,
     tasks: Mapping[str, Task[..., Any, Any]] | None = None,
+    choose: Callable[[list[ScheduleKey]], dict[ScheduleKey, str]] | None = None,
 ) -> list[Schedule]:
     """Return schedules, ordered by task and name. Read-only.
 
     If this app declares a schedule with the same task and name as a stored schedule, only the declared schedule is listed.
+    `choose` takes the wanted keys, and returns those to list, in order, each with the name to show.
     """
     wanted = wanted or Selection()
     present, rows = store.schedules(now)
     # Three sources: the schedules that this app declares, those that workers of any app have registered, and the stored ones.
     declared = {} if registry is None else registry.entries
     registered = {(row.task, row.name): row for row in rows}
-    stored_keys = list(islice(_keys(store, wanted), wanted.limit))
-    stored = {each.key: each for each in extended(store).stored_schedules(stored_keys)}
+    stored_keys = set(islice(_keys(store, wanted), wanted.limit))
+    keys = sorted(filter(wanted.matches, {*declared, *registered, *stored_keys}))
+    names = choose(keys) if choose else {key: key[1].removeprefix(wanted.prefix) for key in keys}
+    stored = {each.key: each for each in extended(store).stored_schedules([key for key in names if key in stored_keys])}
     options = TaskOptions(store, tasks)
     listed = []
-    for key in sorted(filter(wanted.matches, {*declared, *registered, *stored}))[: wanted.limit]:
+    for key in names:
         entry, row = declared.get(key), registered.get(key)
-        if entry is None and key in stored:
-            listed.append(listed_stored(options.apply(stored[key]), present))
-        elif entry is None:  # another app declares it
-            listed.append(_listed(registered[key], _status(registered[key], None, present), job=None, catch_up=None))
-        else:  # this app declares it, and it has no row until a worker registers it
+        if entry is not None:  # this app declares it, and it has no row until a worker registers it
             state = row or new_schedule(key[0], entry.cron, "", present)
             status = "new" if row is None and not state.ended else _status(state, entry.cron, present)
             listed.append(_listed(state, status, entry.job, entry.cron.catch_up))
-    return [replace(each, name=each.name.removeprefix(wanted.prefix)) for each in listed]
+        elif key in stored:
+            listed.append(listed_stored(options.apply(stored[key]), present))
+        elif row is not None:  # another app declares it
+            listed.append(_listed(row, _status(row, None, present), job=None, catch_up=None))
+    return [replace(each, name=names[each.task, each.name]) for each in listed[: wanted.limit]]
 
 
 def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:

@@ -91,6 +91,7 @@ if TYPE_CHECKING:
     from rota import admin
     from rota.admin.health import wait_limits
     from rota.admin.health.problems import kinds as health_rules
+    from rota.admin.health.problems import tenants as tenant_problems
     from rota.app import schedule_names
     from rota.app import schedules as schedule_edits
     from rota.execution import host, inline
@@ -115,6 +116,7 @@ else:
     host = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
     health_rules = LazyModule("rota.admin.health.problems.kinds")
+    tenant_problems = LazyModule("rota.admin.health.problems.tenants")
     retry_policies = LazyModule("rota.rules.retry.policies")
     schedule_changes = LazyModule("rota.rules.schedules.changes")
     wait_limits = LazyModule("rota.admin.health.wait_limits")
@@ -929,6 +931,7 @@ class Rota:
         - due jobs that have waited longer than `max_wait`, except in paused queues
         - queues that have been paused for longer than `max_pause`
         - overdue schedules that this app declares and, while no worker is alive, any overdue or new schedule
+        - schedules that were paused for a missing tenant that exists again
         - with `jobs`: failing tasks, hung jobs, stuck queues and sequences, growing backlogs and stranded followers
 
         `max_wait` may be a dict by queue, in which `None` stands for all others: `{None: "5m", "reports": "2h"}`.
@@ -950,6 +953,8 @@ class Rota:
         found = admin.check.check(
             self._admin_store, waits, self.now(), pause, self._schedule_registry, ignored, long_lived=long_lived
         )
+        if self._hooks.tenant is not None and health_rules.ProblemKind.SCHEDULE not in ignored:
+            found += tenant_problems.paused_for_tenants(self._admin_store, self._hooks.existing_tenants)
         if check_flag("jobs", jobs):
             found += admin.check.check_jobs(self._admin_store, self.now(), ignored, tasks=self.tasks, ages=self._settings.ages)
         return found

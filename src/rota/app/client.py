@@ -192,7 +192,7 @@ class Client:
 
     def may_have_tenants(self) -> bool:
         """Like `has_tenants`, but imports nothing, and so may be true for an app without them."""
-        return self.hooks.tenant is not None
+        return self.hooks.surroundings.may_have_tenants()
 
     def visible_tenant(self, named: str | None = None) -> Tenant | None:
         """Like `tenant`, but returns `None` where the caller's tenant cannot be seen, as on an event loop."""
@@ -297,7 +297,7 @@ class Client:
 
     async def _acollect_or_insert(self, job: NewJob, connection: object) -> Job[Any]:
         if job.after and self.hooks.reach is not None:
-            await self.in_thread(partial(self._with_visible_parents, [job]))
+            await self.as_caller(partial(self._with_visible_parents, [job]))
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
             return together.add([job], connection)[0]
@@ -315,10 +315,10 @@ class Client:
 
     async def _acollect_or_insert_many(self, jobs: Iterable[NewJob], connection: object, keyed: bool) -> list[Job[Any]]:
         if self.hooks.reach is not None:
-            jobs = await self.in_thread(partial(self._with_visible_parents, jobs))
+            jobs = await self.as_caller(partial(self._with_visible_parents, jobs))
         connection = self._connection_or_scope(connection)
         if (together := Together.of(self)) is not None:
-            return await self.in_thread(lambda: together.add(jobs, connection))
+            return await self.in_tenant(lambda: together.add(jobs, connection))
         for scope in Together.around(self, connection):
             await self.in_thread(partial(scope.check_store, self))
         return await self.ainsert_now(jobs, connection, keyed)
@@ -436,7 +436,20 @@ class Client:
         return connection
 
     async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        """Make a blocking call in a thread. It has the tenant of this coroutine only if tenants are confined.
+
+        To learn the tenant, a coroutine waits for Django's synchronous thread, which may be busy or gone.
+        """
+        if self.may_have_tenants():
+            await self._aload_packages()
+        if self.hooks.confines:
+            return await self.as_caller(call, may_wait=may_wait)
         return await self.batcher.run(call, may_wait=may_wait)
+
+    async def in_tenant(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
+        """Like `in_thread`, for a call that needs even an unconfined tenant, as a function that computes a key does."""
+        run = self.as_caller if self.may_have_tenants() else self.in_thread
+        return await run(call, may_wait=may_wait)
 
     def capture_context(self, args: str) -> str | None:
         """Serialize the context variables for a job with these arguments; see `rota.tasks.propagation`."""

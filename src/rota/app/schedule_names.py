@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from contextlib import suppress
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
@@ -22,6 +21,9 @@ if TYPE_CHECKING:
 
 _PAGE = 1_000
 
+Owners = dict[str, Tenant | None]
+"""The tenants of schedules, by stored name."""
+
 
 def stored_name(client: ClientProtocol, task: str, name: str) -> str:
     """Return the stored name of the caller's schedule. In an app with tenants, this reads the store."""
@@ -31,9 +33,9 @@ def stored_name(client: ClientProtocol, task: str, name: str) -> str:
     store = extended(client.store_in_transaction())
     if (tenant := client.tenant()) is not None:
         return _name_in_tenant(store, task, name, tenant, is_public=False)
-    if name.startswith(SCOPED) or client.declared_schedule(task, name) is not None:
+    if client.declared_schedule(task, name) is not None:
         return name
-    return _name_in_public(store, task, name)
+    return _name_in_public(client, store, task, name)
 
 
 def scoped_schedule(client: ClientProtocol, name: str, job: NewJob) -> tuple[str, NewJob]:
@@ -50,21 +52,43 @@ def scoped_schedule(client: ClientProtocol, name: str, job: NewJob) -> tuple[str
 
 
 def listed_in_public(
-    client: ClientProtocol, wanted: Selection, read: Callable[[Selection], list[Schedule]], name: str | None
+    client: ClientProtocol, wanted: Selection, read: Callable[..., list[Schedule]], name: str | None
 ) -> list[Schedule]:
     """Return the public schema's listing, with the names under which it has saved schedules for tenants.
 
     Code that compares a listing with the names that it saves would otherwise delete them all. `name` is as the caller gave it.
     """
-    if wanted.after is not None:
-        with suppress(ConfigError):  # a listing never has a name that is ambiguous
-            wanted = replace(wanted, after=(wanted.after[0], stored_name(client, *wanted.after)))
-    if name is not None and name.startswith(SCOPED):
-        return read(wanted)
-    if name is None or wanted.task is not None:
-        return _with_given_names(client, read(wanted))
-    similar = read(replace(wanted, name=None, search=wanted.search or name, limit=None))
-    return [each for each in _with_given_names(client, similar) if each.name == name][: wanted.limit]
+    start = _position(*(wanted.after or ("", "")))
+    if name is not None and (wanted.task is not None or name.startswith(SCOPED)):
+        found = read(replace(wanted, after=None, limit=None))
+        return [replace(each, name=name) for each in found if _position(each.task, name) > start][: wanted.limit]
+
+    def choose(keys: list[ScheduleKey]) -> dict[ScheduleKey, str]:
+        given = {(task, _without_prefix(stored)) for task, stored in keys}
+        remaining = sorted(each for each in given if each >= start[:2])
+        if name is not None:
+            remaining = [each for each in remaining if each[1] == name]
+        elif wanted.limit is not None:
+            remaining = remaining[: wanted.limit + 1]  # the last page may have had all schedules of the first name
+        on_page = set(remaining)
+        renamed = _listed_names(client, on_page)
+        page = []
+        for key in keys:
+            shown = renamed.get(key, key[1])
+            position = _position(key[0], shown)
+            if position[:2] in on_page and position > start and name in (None, shown):
+                page.append((position, key, shown))
+        return {key: shown for _, key, shown in sorted(page)[: wanted.limit]}
+
+    return read(replace(wanted, name=None, after=None, limit=None), choose=choose)
+
+
+def _position(task: str, name: str) -> tuple[str, str, bool, str]:
+    """Return the place of a listed name. It needs no stored record, because the caller may have deleted the schedule.
+
+    A name without a prefix is last among its namesakes, because its deletion may pass the name to one of them.
+    """
+    return task, _without_prefix(name), not name.startswith(SCOPED), name
 
 
 def _name_in_tenant(store: ExtendedStore, task: str, name: str, tenant: Tenant, *, is_public: bool) -> str:
@@ -77,11 +101,17 @@ def _name_in_tenant(store: ExtendedStore, task: str, name: str, tenant: Tenant, 
     return scoped
 
 
-def _name_in_public(store: ExtendedStore, task: str, name: str) -> str:
+def _name_in_public(client: ClientProtocol, store: ExtendedStore, task: str, name: str) -> str:
     """Unless it has a schedule of that name itself, the public schema means the one that it has saved for a tenant."""
-    if store.stored_schedules([(task, name)]):
+    given = _without_prefix(name)
+    owners = {
+        each.state.name: tenant_of(each.job.context) for each in store.stored_schedules(list({(task, name), (task, given)}))
+    }
+    if name != given:  # `_listed_names` may have added the prefix
+        return given if name not in owners and given in owners and scoped_name(owners[given], "name", given) == name else name
+    if name in owners and owners[name] is None:
         return name
-    found = _saved_for_tenants(store, task, {name}).get(name, [name])
+    found = _meant(client, name, _namesakes(store, task, {name})[name]) or [name]
     if len(found) > 1:
         raise ConfigError(
             f"task {task} has a schedule named {name!r} for several tenants: make this call in the tenant's schema, or "
@@ -90,35 +120,48 @@ def _name_in_public(store: ExtendedStore, task: str, name: str) -> str:
     return found[0]
 
 
-def _with_given_names(client: ClientProtocol, listed: list[Schedule]) -> list[Schedule]:
-    """Drop the tenant's prefix wherever `stored_name` finds the same schedule without it."""
+def _listed_names(client: ClientProtocol, given: set[ScheduleKey]) -> dict[ScheduleKey, str]:
+    """Return the listed names that differ from the stored ones. A prefix is dropped wherever `stored_name` needs none."""
     store = extended(client.app.store)
-    scoped = [each for each in listed if each.name.startswith(SCOPED)]
-    given = {}
-    for task in {each.task for each in scoped}:
-        saved = _saved_for_tenants(store, task, {_without_prefix(each.name) for each in scoped if each.task == task})
-        taken = set()
-        keys = [(task, name) for name in saved]
-        for at in range(0, len(keys), _PAGE):
-            taken |= {each.state.name for each in store.stored_schedules(keys[at : at + _PAGE])}
-        for name, stored in saved.items():
-            if len(stored) == 1 and name not in taken and client.declared_schedule(task, name) is None:
-                given[task, stored[0]] = name
-    return [replace(each, name=given.get((each.task, each.name), each.name)) for each in listed]
+    undeclared = [key for key in given if client.declared_schedule(*key) is None]
+    listed = {}
+    for task in {task for task, _ in undeclared}:
+        for name, owners in _namesakes(store, task, {name for of_task, name in undeclared if of_task == task}).items():
+            meant = _meant(client, name, owners)
+            if len(meant) == 1:
+                listed[task, meant[0]] = name
+            if name in owners and name not in meant:  # a deleted tenant's schedule that is stored without a prefix
+                listed[task, name] = scoped_name(owners[name], "name", name)
+    return listed
 
 
-def _saved_for_tenants(store: ExtendedStore, task: str, names: set[str]) -> dict[str, list[str]]:
-    """Return the stored names of the schedules that the public schema has saved for tenants, by each of these names."""
-    found: dict[str, list[str]] = {}
-    for keys in _scoped_keys(store, task):
-        for each in store.stored_schedules([key for key in keys if _without_prefix(key[1]) in names]):
-            if SAVED_IN_PUBLIC.read(each.job.context) and tenant_of(each.job.context) is not None:
-                found.setdefault(_without_prefix(each.state.name), []).append(each.state.name)
+def _meant(client: ClientProtocol, name: str, owners: Owners) -> list[str]:
+    """Return the stored names that a name can mean. A deleted tenant's schedule counts only if there is no other."""
+    found = sorted(owners)
+    if len(found) > 1 and None not in owners.values():
+        existing = client.app._hooks.existing_tenants(set(filter(None, owners.values())))
+        found = [each for each in found if owners[each] in existing] or found
+    return [name] if name in found else found
+
+
+def _namesakes(store: ExtendedStore, task: str, names: set[str]) -> dict[str, Owners]:
+    """Return the schedules that the public schema has saved under each of these names, for itself or for tenants."""
+    keys = [(task, name) for name in names]
+    for page in _scoped_keys(store, task):
+        keys += [key for key in page if _without_prefix(key[1]) in names]
+    found: dict[str, Owners] = {name: {} for name in names}
+    for at in range(0, len(keys), _PAGE):
+        for each in store.stored_schedules(keys[at : at + _PAGE]):
+            name, owner = each.state.name, tenant_of(each.job.context)
+            if name in names:
+                found[name][name] = owner
+            elif SAVED_IN_PUBLIC.read(each.job.context) and owner is not None:
+                found[_without_prefix(name)][name] = owner
     return found
 
 
 def _without_prefix(name: str) -> str:
-    return name.split(":", 2)[-1]
+    return name.split(":", 2)[-1] if name.startswith(SCOPED) else name
 
 
 def _scoped_keys(store: ExtendedStore, task: str) -> Iterator[list[ScheduleKey]]:

@@ -110,6 +110,9 @@ class DjangoSurroundings(Surroundings):
             with suppress(Error):  # the server closes a connection that is broken
                 connection.close()
 
+    def may_have_tenants(self) -> bool:
+        return has_tenants()
+
     def caller(self) -> Caller:
         tenants = active_tenants()
         return CallerState(tenants, is_known=running_loop() is None, identities=self._identities(tenants, None)).applied

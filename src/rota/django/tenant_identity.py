@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from functools import cache, partial
@@ -10,6 +11,7 @@ from importlib import import_module
 from typing import Any
 
 from django.db import Error, ProgrammingError, connections, transaction
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
@@ -49,10 +51,18 @@ class Identities:
             return Tenant(name)
         pk = _saved_pk(row)
         if pk is None:
-            pk = current_pk(name)
-        if pk is None or self._first_id(name, str(pk)) == str(pk):
+            pk = current_ids([name]).get(name)
+        if pk is None or (first := self._first_id(name, str(pk))) == str(pk):
             return Tenant(name)
+        _warn_of_new_id(name, first, str(pk))
         return Tenant(name, str(pk))
+
+    def existing(self, tenants: set[Tenant]) -> set[Tenant]:
+        """Return those of these tenants that have not been deleted."""
+        present = {Tenant(tenant_utils().get_public_schema_name())}
+        for name, id in current_ids([each.name for each in tenants]).items():
+            present.add(Tenant(name) if self._first_id(name, id) == id else Tenant(name, id))
+        return tenants & present
 
     def of_job(self, job: CurrentJob, name: str) -> Tenant | None:
         """Return the tenant of a running job, for a thread or an event loop that has no connection of the job."""
@@ -127,9 +137,10 @@ class Identities:
 
     def _pause(self, task: str, name: str, owner: Tenant) -> None:
         def pause(found: ScheduleRecords, now: Micros) -> ScheduleRecords:
-            if found.stored is None or tenant_of(found.stored.job.context) != owner:
+            if found.stored is None or found.stored.state.paused or tenant_of(found.stored.job.context) != owner:
                 return found
-            return changes.pause(task, name, None, found, now)
+            marked = replace(found, stored=replace(found.stored, lost_tenant=True))
+            return changes.pause(task, name, None, marked, now)
 
         with suppress(StoreError):  # its next run tries again
             if extended(self._app.store).change_schedule((task, name), pause, self._app.now()):
@@ -141,9 +152,9 @@ def load_tenant(name: str) -> Any:
     return _with_schema(_tenants().filter(schema_name=name).first(), name)
 
 
-def tenant_ids() -> dict[str, str]:
-    """Return the primary keys of all tenants, by name."""
-    return {name: str(pk) for name, pk in _tenants().values_list("schema_name", "pk")}
+def tenant_ids(**filters: object) -> dict[str, str]:
+    """Return the primary keys of the tenants, by name."""
+    return {name: str(pk) for name, pk in _tenants().filter(**filters).values_list("schema_name", "pk")}
 
 
 def tenant_connection() -> Any:
@@ -168,10 +179,10 @@ def _saved_pk(row: Any) -> Any:
     return row._meta.pk.to_python(row.pk)
 
 
-def current_pk(name: str) -> Any:
-    """Return the primary key of the present tenant of a name, or `None` if there is none or the caller cannot read it."""
+def current_ids(names: Collection[str]) -> dict[str, str]:
+    """Return the primary keys of the present tenants of these names, or none if the caller cannot read them."""
 
-    def query() -> Any:
+    def query() -> dict[str, str]:
         connection = tenant_connection()
         is_in_transaction = in_transaction(connection)
         try:
@@ -180,7 +191,7 @@ def current_pk(name: str) -> Any:
                     stack.enter_context(public_tenant())
                 if connection.in_atomic_block:  # a refusal must not abort the caller's transaction
                     stack.enter_context(transaction.atomic(connection.alias))
-                return _tenants().filter(schema_name=name).values_list("pk", flat=True).first()
+                return tenant_ids(schema_name__in=names)
         except ProgrammingError as error:  # a database role may lack the grant
             _warn_of_unreadable_tenants(str(error))
         except Error as error:  # the store may be elsewhere, and available
@@ -191,9 +202,9 @@ def current_pk(name: str) -> Any:
         except (AssertionError, RuntimeError):  # `SimpleTestCase` and pytest-django forbid queries with these
             if not sandbox.active():
                 raise
-        return None
+        return {}
 
-    def query_and_disconnect() -> Any:
+    def query_and_disconnect() -> dict[str, str]:
         try:
             return query()
         finally:
@@ -204,6 +215,18 @@ def current_pk(name: str) -> Any:
     # Django allows no query on an event loop, and nothing would close a connection of one of Rota's threads.
     with ThreadPoolExecutor(1) as executor:
         return executor.submit(query_and_disconnect).result()
+
+
+@cache
+def _warn_of_new_id(name: str, first: str, id: str) -> None:
+    log.warning(
+        "the tenant %r has the primary key %s, and once had %s, so it counts as a new tenant: work with an earlier lasting key "
+        "can run again, earlier jobs fail, and earlier schedules are paused. If it is the same customer, give it back its "
+        "primary key",
+        name,
+        id,
+        first,
+    )
 
 
 @cache

@@ -17,7 +17,7 @@ from rota._utils.loops import running_loop
 from rota.django.aliases import get_app, rota_aliases
 from rota.django.job_state import active_tenants, caller_is_known, has_tenants, public_tenant
 from rota.django.surroundings import surroundings_of
-from rota.django.tenant_identity import Identities, Replaced, current_pk, load_tenant, tenant_connection, tenant_utils
+from rota.django.tenant_identity import Identities, Replaced, current_ids, load_tenant, tenant_connection, tenant_utils
 from rota.errors import ConfigError, StoreError
 from rota.model import JobRow
 from rota.model.control import Abandon
@@ -55,7 +55,9 @@ def instrument(*, confine: bool = False) -> None:
             surroundings_of(app).add(partial(_in_tenant, identities))
             app._hooks.can_see_tenant = _can_see_tenant
             app._hooks.reach = _Unconfined().reach
+            app._hooks.existing_tenants = identities.existing
         if confine:
+            app._hooks.confines = True
             app._hooks.reach = partial(_confined, app._client.tenant)
 
 
@@ -151,7 +153,7 @@ def _check_same(callers: str | None, named: str | None) -> None:
         return
     job = running_job()
     is_copied = job is not None and job.metadata.get(TENANT) == named
-    if not is_copied and (named == tenant_utils().get_public_schema_name() or current_pk(named) is not None):
+    if not is_copied and (named == tenant_utils().get_public_schema_name() or current_ids([named])):
         raise ConfigError(
             f"this call is made in the tenant {callers!r}, but its metadata names the tenant {named!r}: make it inside "
             f"schema_context({named!r}), or remove that metadata"

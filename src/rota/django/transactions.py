@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from functools import cached_property
-from typing import Any, TypeVar, cast
+from typing import Any, cast
 
 from django.db import connections
 
@@ -16,7 +16,6 @@ from rota.app.app import new_task
 from rota.app.client import Client
 from rota.app.together import Together
 from rota.django.config import Config
-from rota.django.job_state import has_tenants
 from rota.django.pending_keys import pending_duplicates
 from rota.django.sandbox import in_test_case, store_in_use
 from rota.django.store import ProjectStore
@@ -38,7 +37,6 @@ from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
 
-T = TypeVar("T")
 StoredJob = tuple[JobRow, list[AttemptRow]]
 
 
@@ -106,15 +104,6 @@ class _ProjectClient(Client):
     def _is_stores_database(self, connection: object) -> bool:
         """Return whether, outside tests, the store is in this connection's database."""
         return self._store.is_derived and getattr(connection, "alias", None) == self._store.config.database
-
-    def may_have_tenants(self) -> bool:
-        return has_tenants()
-
-    async def in_thread(self, call: Callable[[], T], *, may_wait: bool = False) -> T:
-        """Django keeps the tenant on a thread's connection, so the call must take it along."""
-        if has_tenants():
-            return await self.as_caller(call, may_wait=may_wait)
-        return await super().in_thread(call, may_wait=may_wait)
 
     def joined_connection(self, connection: object) -> object:
         return super().joined_connection(connection) or open_transaction(self._store.config)

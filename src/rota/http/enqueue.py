@@ -99,7 +99,7 @@ async def post(context: Context) -> Response:
     is_alone = client.hooks.has_enqueue or context.app.eager or client.defers_jobs() or not _takes_plain_json(task)
     each = _Post(context, task, body)
     if is_alone or len(body) > _MAX_SHARED_BODY:
-        await in_thread(lambda: _prepare(context.app, [each]), may_wait=HEADER in context.request.headers)
+        await context.app._client.in_tenant(lambda: _prepare(context.app, [each]), may_wait=HEADER in context.request.headers)
     else:
         await _shared.submit(context.app, each)
     if each.outcome is None and each.stored is None:

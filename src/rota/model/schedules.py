@@ -33,6 +33,8 @@ class StoredSchedule(Struct, frozen=True):
 
     That release would drop them from `inherited`. It keeps this field, so a job with another value shows that it has set one.
     """
+    lost_tenant: bool = False
+    """Whether Rota has paused it because its tenant did not exist."""
 
     @property
     def key(self) -> ScheduleKey:

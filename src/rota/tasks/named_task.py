@@ -54,7 +54,7 @@ class NamedTask(Configurable["NamedTask"]):
 
     async def aenqueue(self, /, *args: Any, **kwargs: Any) -> Job[Any]:
         options = await self._aoptions()
-        new = await self._client.in_thread(lambda: self._new_job(args, kwargs, options))
+        new = await self._client.in_tenant(lambda: self._new_job(args, kwargs, options))
         return of_task(self.name, [await self._client.aenqueue(new, self._connection)])[0]
 
     def enqueue_many(self, calls: Calls) -> list[Job[Any]]:
@@ -92,7 +92,7 @@ class NamedTask(Configurable["NamedTask"]):
         id_until: float | timedelta | str = ID_UNTIL,
     ) -> Job[Any] | None:
         options = await self._aoptions()
-        job = await self._client.in_thread(lambda: self._new_job(*call_of(args, kwargs), options))
+        job = await self._client.in_tenant(lambda: self._new_job(*call_of(args, kwargs), options))
         return await self._client.apost_to_key(job, (name, value, id), id_until, self._connection)
 
     def save_schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:

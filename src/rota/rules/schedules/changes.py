@@ -156,7 +156,7 @@ def resume(task: str, name: str, declared: Timing | None, found: ScheduleRecords
     row, stored = found.declared, found.stored
     return ScheduleRecords(
         row and resumed(row, 0 if declared is None else declared.catch_up, now),
-        stored and replace(stored, state=resumed(stored.state, stored.catch_up, now)),
+        stored and replace(stored, state=resumed(stored.state, stored.catch_up, now), lost_tenant=False),
     )
 
 

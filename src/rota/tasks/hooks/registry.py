@@ -15,7 +15,7 @@ from rota._utils.signatures import read_signature
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Failure, Inserted
-from rota.rules.tenants import Reach
+from rota.rules.tenants import Reach, Tenant
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.declaration.origin import Origin, current_origin
 from rota.tasks.hooks.surroundings import ResolveTenant, Surroundings
@@ -150,6 +150,10 @@ class Hooks:
         """An integration's function that returns whether `tenant` can tell the tenant of this caller."""
         self.reach: Callable[[], Reach | None] | None = None
         """An integration's function that returns which jobs the caller can reach, or `None` for all."""
+        self.confines = False
+        """Whether `reach` hides jobs from a tenant."""
+        self.existing_tenants: Callable[[set[Tenant]], set[Tenant]] = set
+        """An integration's function that returns those of these tenants that have not been deleted."""
         self.has_before = False
         """Whether there is an `around` or `on_start` hook. An attribute, because it is read for every job."""
         self.has_after = False

@@ -34,6 +34,10 @@ class Surroundings:
     def thread_ends(self) -> None:
         """Close what jobs and hooks have left open in this thread, which is one of a worker's and is about to end."""
 
+    def may_have_tenants(self) -> bool:
+        """Return whether the project has tenants, which a module that is not imported yet may keep apart."""
+        return False
+
     def caller(self) -> Caller:
         """Capture the caller's state for `on_enqueue` hooks that run in another thread."""
         return nullcontext

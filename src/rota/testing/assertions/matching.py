@@ -122,7 +122,7 @@ class Expected:
 
     async def aof_caller(self) -> Expected:
         client = self.app._client
-        return await client.in_thread(self.of_caller) if client.may_have_tenants() else self
+        return await client.as_caller(self.of_caller) if client.may_have_tenants() else self
 
     @property
     def has_outputs(self) -> bool:

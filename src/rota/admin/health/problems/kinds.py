@@ -74,7 +74,7 @@ class ProblemKind(StrEnum):
     STALLED = "stalled"
     """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due."""
     SCHEDULE = "schedule"
-    """A scheduled run is at least a minute overdue, or no worker is alive to start a new schedule."""
+    """A run is a minute overdue, no worker is alive to start a new schedule, or one stays paused for a restored tenant."""
     WAITING = "waiting", Subject.THRESHOLD
     """A due job has waited longer than allowed."""
     PAUSED = "paused", Subject.THRESHOLD

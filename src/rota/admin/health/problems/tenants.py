@@ -1,4 +1,4 @@
-"""`tenant-names`: lasting keys and stored schedules from before tenants were kept apart, which no tenant's call matches."""
+"""Keys and schedules from before tenants were kept apart, and schedules that stay paused for a restored tenant."""
 
 from __future__ import annotations
 
@@ -7,10 +7,11 @@ from contextlib import suppress
 
 from rota._utils.clock import Micros
 from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity, join_names
+from rota.admin.schedules import all_stored
 from rota.errors import StoreError
 from rota.model.context_facts import SAVED_IN_PUBLIC
 from rota.model.lasting_keys import NO_TASK
-from rota.rules.tenants import SCOPED, tenant_of
+from rota.rules.tenants import SCOPED, Tenant, tenant_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.shared.tenants import tenants_since
@@ -33,6 +34,24 @@ def unscoped_names(store: Store, now: Micros) -> list[Problem]:
     if since is None:
         return []
     return [*_old_keys(store, since, now), *_old_schedules(store)]
+
+
+def paused_for_tenants(store: Store, existing: Callable[[set[Tenant]], set[Tenant]]) -> list[Problem]:
+    """Report the schedules that Rota has paused for a tenant that exists again. Reads every stored schedule."""
+    owners = {}
+    for page in all_stored(store):
+        for each in page:
+            if each.lost_tenant and each.state.paused and (owner := tenant_of(each.job.context)):
+                owners[each.key] = owner
+    restored = existing(set(owners.values())) if owners else set()
+    names = sorted(f"{name} of {task}" for (task, name), owner in owners.items() if owner in restored)
+    if not names:
+        return []
+    text = (
+        f"these schedules were paused while their tenant was missing, and it exists again: {join_names(names)}. Resume them "
+        "with `rota schedules resume`, or delete them"
+    )
+    return [Problem(ProblemKind.SCHEDULE, text, severity=Severity.WARNING, subject="restored tenants")]
 
 
 def _old_keys(store: Store, since: Micros, now: Micros) -> list[Problem]:
