@@ -11,6 +11,7 @@ from collections.abc import Collection, Sequence
 
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
+from rota.execution.stacks import jobs_in_executors
 from rota.model import Released
 from rota.worker import primitives
 from rota.worker.dispatch.limits.permit_keeper import release_kept_permits
@@ -75,6 +76,8 @@ class Shutdown:
         elif self._slots.in_flight or not self._slots.process_exits:
             return
         for attempt in list(self._slots.delays):  # a kill would lose these outcomes
+            if attempt.job.id in jobs_in_executors() and not self.past_deadline():
+                continue  # Python waits for that thread at exit, so it could write after the next job
             self._slots.end_delay(attempt, gave_up="the worker shuts down")
 
     def _interrupt(self) -> None:

@@ -249,7 +249,6 @@ class Worker(Generic[AppT]):
 
     def _handle_signals(self) -> None:
         if self._signals > self._signals_handled and not self._ended.is_set():
-            self._slots.process_exits = True
             self._signals_handled += 1
             self.request_stop(self.shutdown_timeout if self._signals_handled == 1 else 0.0)
 

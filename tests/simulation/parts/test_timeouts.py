@@ -136,6 +136,18 @@ def test_a_process_that_exits_ends_the_wait_once_no_other_job_runs(parts):
     assert state_after(worker, timeouts, 0) == [Succeeded, Again]
 
 
+def test_a_process_that_exits_waits_for_a_thread_that_python_would_join(parts, monkeypatch):
+    worker = parts(timeout=1)
+    worker.slots.process_exits = True
+    timeouts = Timeouts(worker.slots)
+    hold_in_sequence(worker)
+    state_after(worker, timeouts, 1)
+    monkeypatch.setattr("rota.worker.shutdown.jobs_in_executors", lambda: {each.job.id for each in worker.slots.delays})
+    worker.shutdown.begin(5)
+    worker.shutdown.step()
+    assert state_after(worker, timeouts, 0) == []
+
+
 def test_a_call_with_a_debounced_item_waits_and_its_late_results_count_for_no_item(parts):
     worker = parts(timeout=1)
     timeouts, [leader], [item] = Timeouts(worker.slots), worker.hold(), worker.claim()

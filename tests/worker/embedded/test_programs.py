@@ -205,9 +205,9 @@ def test_sigterm_runs_the_programs_cleanup_before_it_waits_for_sync_jobs(program
 
 
 @on_sqlite
-@pytest.mark.parametrize("command", ["hung_script", "rota worker --app hung_script:app --processes 1 --shutdown-timeout 600"])
 @pytest.mark.slow
-def test_a_dedicated_worker_records_a_timeout_on_sigterm_without_waiting(programs: Programs, command: str) -> None:
+def test_a_dedicated_worker_records_a_timeout_on_sigterm_without_waiting(programs: Programs) -> None:
+    command = "rota worker --app hung_script:app --processes 1 --shutdown-timeout 600"
     with Rota(programs.url) as app:
         job = app.named("pay").using(sequence="account", max_attempts=1).enqueue()
         program = programs.python("-m", *command.split())
