@@ -363,3 +363,42 @@ def test_abandoned(rota_app, rota_url, request):
     result = run_apart(project, DATABASE + tests)
     assert result.ret == pytest.ExitCode.TESTS_FAILED
     result.stdout.fnmatch_lines(["job * was discarded*"])
+
+
+@pytest.mark.parametrize("options", [(), ("-p", "xdist", "-n", "1")], ids=["alone", "xdist"])
+def test_the_summary_reports_tests_that_enqueue_to_the_declared_store(
+    project: pytest.Pytester, options: tuple[str, ...]
+) -> None:
+    url = f"sqlite:///{project.path}/declared.db"
+    code = """
+import asyncio
+from tasks import app, send_receipt
+
+def teardown_function():
+    app.close()
+
+def test_with_the_fixture(rota_app):
+    send_receipt.enqueue(1)
+
+def test_forgetful():
+    send_receipt.enqueue(2)
+
+def test_forgetful_coroutine():
+    asyncio.run(send_receipt.aenqueue(3))
+
+def test_reading():
+    assert len(list(app.jobs())) == 2
+
+def test_eager(monkeypatch):
+    monkeypatch.setattr(app, "eager", True)
+    send_receipt.enqueue(4)
+
+def test_own_store(tmp_path):
+    app.url = f"sqlite:///{tmp_path}/own.db"
+    send_receipt.enqueue(5)
+"""
+    project.makepyfile(tasks=TASKS.replace("postgresql://production.invalid/shop", url), test_shop=code)
+    result = project.runpytest_subprocess(*ALONE, *options)
+    result.assert_outcomes(passed=6)
+    (line,) = [line for line in result.outlines if "usefixtures = rota_app" in line]
+    assert "test_shop.py::test_forgetful and 1 more enqueued" in line

@@ -38,6 +38,13 @@ def _set_running(value: bool) -> None:
     running = value
 
 
+def pytest_sessionstart(session: pytest.Session) -> None:
+    if spec := str(session.config.getini(INI)).strip():
+        from rota.testing.declared_store import DeclaredStoreReport
+
+        session.config.pluginmanager.register(DeclaredStoreReport(spec))
+
+
 def pytest_runtest_logstart() -> None:
     if (sandbox := sys.modules.get("rota.django.sandbox")) is not None:
         sandbox.reset()
