@@ -286,3 +286,19 @@ def test_an_eager_app_reports_that_it_keeps_no_jobs() -> None:
     app = Rota(eager=True)
     with pytest.raises(NotSupported, match=r"eager mode has no store.*fresh_store\(app\)"):
         assert_nothing_enqueued(app)
+
+
+def test_a_required_argument_that_is_left_out_may_have_any_value(shop: Shop) -> None:
+    @shop.app.task(keep_result=True)
+    def ship(order: int, size: tuple[int, int], weight: int, **labels: str) -> int:
+        return 1
+
+    first = ship.enqueue(1, (2, 3), 4, to="Ada")
+    second = ship.enqueue(2, (5, 6), first.output)
+    assert assert_enqueued(ship, 1) == assert_enqueued(ship, size=(2, 3)) == assert_enqueued(ship, to="Ada") == first
+    assert assert_enqueued(ship, weight=first.output) == second
+    assert_not_enqueued(ship, 2, weight=4)
+    with pytest.raises(AssertionError, match=r"ship\(order=3\)"):
+        assert_enqueued(ship, 3)
+    with pytest.raises(ArgumentsError, match="language"):
+        assert_not_enqueued(shop.send_receipt, language="de")

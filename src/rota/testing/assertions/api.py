@@ -82,7 +82,7 @@ async def aenqueued(
 def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     """Assert that a job of the task was enqueued with these arguments, and return it. Without arguments, any job matches.
 
-    Optional arguments that you leave out may have any value. Options bound to the task are compared too:
+    Arguments that you leave out may have any value. Options bound to the task are compared too:
     `assert_enqueued(greet.using(queue="mail", delay=60), "Ada")`. If several jobs match, the last is returned, preferring those
     with the defaults. Raises an `AssertionError` that shows how the task's jobs differ, or `ArgumentsError` if the task does
     not accept these arguments.

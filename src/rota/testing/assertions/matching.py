@@ -30,7 +30,7 @@ from rota.tasks.dependencies.calls import job_with_outputs
 from rota.tasks.dependencies.outputs import Output
 from rota.tasks.named_task import NamedTask
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
-from rota.testing.assertions.dependencies import LinkedRow, after_option, output_for, parents_of, with_outputs
+from rota.testing.assertions.dependencies import LinkedRow, OutputOf, after_option, output_for, parents_of, with_outputs
 from rota.testing.assertions.values import diff_lines, encode_arguments, encode_value, equivalent, format_arguments, short_repr
 
 _POSITIONAL = "argument "
@@ -41,6 +41,8 @@ _WAITED = "no longer known, because the job waited for other jobs"
 _UNNAMED = "not known, because only the task's code relates positions to names"
 _BATCHED = "no longer known, because the item has left its wait for a batch"
 _CLAIMED = "no longer known, because the job was claimed"
+_LEFT_OUT = Output(("",), frozenset(), many=False)
+"""Stands for a required argument that a test leaves out. An output fits a parameter of any type."""
 
 
 Target = BoundTask[..., Any] | NamedTask | ForeignTask
@@ -289,9 +291,26 @@ def _app(client: object) -> Rota:
 def _payload(app: Rota, task: str, args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[str, Sequence[Dependency]]:
     """Return a call's payload, and the parents whose outputs it receives."""
     signature = None if (known := app.tasks.get(task)) is None else known.signature
+    if known is not None:
+        args, kwargs = _complete_call(known, args, kwargs)
     if job := job_with_outputs(app._client, task, (args, kwargs), Options(), signature):
         return job.args, job.after
     return (encode_untyped if signature is None else signature.encode)(args, kwargs, app.max_payload), ()
+
+
+def _complete_call(
+    task: Task[..., Any, Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]
+) -> tuple[tuple[Any, ...], Mapping[str, Any]]:
+    """Return the call with `_LEFT_OUT` for each required argument that it lacks."""
+    for position, each in enumerate(_parameters(task).values()):
+        is_given_by_position = position < len(args) and each.kind is not Parameter.KEYWORD_ONLY
+        if is_given_by_position or each.default is not Parameter.empty:
+            continue
+        if each.kind is Parameter.POSITIONAL_ONLY:
+            args = (*args, _LEFT_OUT)
+        elif task.signature.has_parameter(each.name):
+            kwargs = {each.name: _LEFT_OUT, **kwargs}
+    return args, kwargs
 
 
 def arguments_by_name(app: Rota, task: str, text: str, parents: Sequence[Dependency] = ()) -> Mapping[str, object]:
@@ -318,6 +337,7 @@ def _given_arguments(app: Rota, task: str, text: str, parents: Sequence[Dependen
         return arguments
     args, kwargs = known.signature.decode(text)
     omitted = _parameters(known).keys() - known.signature._resolve().signature.bind(*args, **kwargs).arguments.keys()
+    omitted |= {name for name, value in arguments.items() if isinstance(value, OutputOf) and value.ids == _LEFT_OUT.ids}
     return {name: value for name, value in arguments.items() if name not in omitted}
 
 
