@@ -14,6 +14,9 @@ from rota.rules.limits import Declared, cooldown_limits
 from rota.rules.retry import DEFAULT, BadWait, RetryPolicy
 from rota.rules.suggestions import did_you_mean
 
+UNKNOWN_TASK_REMEDY = (
+    "deploy its code and have the worker import its module, give a moved function its old name with name=, or delete the job"
+)
 MAX_UNKNOWN_RELEASES = 12
 _LONGEST_WAIT = 900 * SECOND
 

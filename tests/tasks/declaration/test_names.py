@@ -63,3 +63,11 @@ def test_an_unknown_name_gets_a_suggestion(memory: Rota, name: str, hint: str) -
     with working(memory):
         assert eventually(lambda: job.refresh().reason) == f"no performer is named {name}{hint}"
     assert inline.attempts()[0].failure.message == f"no performer is named {name}{hint}"  # type: ignore[union-attr]
+
+
+def test_a_worker_logs_the_remedy_for_an_unknown_task_once(memory: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    caplog.set_level("INFO", "rota")
+    jobs = [memory.send("more.export") for _ in range(2)]
+    with working(memory):
+        eventually(lambda: all(job.refresh().reason for job in jobs))
+    assert caplog.text.count("'more.export': deploy its code and have the worker import its module") == 1

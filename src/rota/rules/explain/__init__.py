@@ -25,6 +25,7 @@ from rota.rules.explain.occupancy import (
 from rota.rules.explain.phrases import format_duration, format_jobs, format_runtime, format_time
 from rota.rules.explain.waits import Wait, wait_sentences
 from rota.rules.limits.status import LimitStatus
+from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
 from rota.rules.queues.pauses import describe_pause, resume_command
 from rota.rules.retry.crashes import describe_crash
 from rota.rules.versions import highest_version, is_newer
@@ -344,10 +345,7 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     if not serving:
         return f"No live worker serves queue {job.queue!r}: {unserved_remedy(job.queue, live)}."
     if not any(job.task in worker.tasks for worker in serving):
-        return (
-            f"No live worker of its queue knows task {job.task!r}: deploy its code and have the worker import its module, "
-            "give a moved function its old name with name=, or delete the job."
-        )
+        return f"No live worker of its queue knows task {job.task!r}: {UNKNOWN_TASK_REMEDY}."
     if is_newer(job, highest := highest_version(job.queue, job.task, [each for each in serving if not each.crashed]) or 1):
         return (
             f"It needs version {job.version} of {job.task}, and the live workers of its queue have version {highest} at most: "

@@ -241,6 +241,8 @@ class Fetcher:
         remedy = host_of(self._app).unknown_task_remedy
         outcomes: list[EndedAttempt] = []
         for job in jobs:
+            if not remedy:
+                foreign.log_remedy(job)
             outcome = _FOREIGN if foreign.covers(job.queue, job.task) else unknown_task_outcome(job, self._app.tasks, remedy)
             outcomes.append((Attempt.unknown(job, worker), outcome))
         return outcomes

@@ -9,6 +9,7 @@ from collections.abc import Mapping, Sequence
 from rota._utils.clock import monotonic
 from rota.errors import StoreUnavailable
 from rota.model import Claimed, WorkerRow
+from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
 from rota.stores.base import Feature, Store, supports
 from rota.worker.registration import Registration
 
@@ -28,6 +29,7 @@ class ForeignTasks:
         self._known = {task: registration.row.version_of(task) for task in registration.row.tasks}
         self._workers: Sequence[WorkerRow] = ()
         self._read_at = -math.inf
+        self._logged: set[str] = set()
         self.by_queue: Mapping[str, tuple[str, ...]] = {}
         """The tasks to skip, for the queues in which a foreign job has been seen."""
 
@@ -58,6 +60,12 @@ class ForeignTasks:
     def covers(self, queue: str, task: str) -> bool:
         """Return whether claims skip such jobs."""
         return task in self.by_queue.get(queue, ())
+
+    def log_remedy(self, job: Claimed) -> None:
+        """Log, once per task, what to do about a job that no worker can run."""
+        if job.task not in self._logged and not self.covers(job.queue, job.task):
+            self._logged.add(job.task)
+            log.info("this worker does not know task %r: %s", job.task, UNKNOWN_TASK_REMEDY)
 
     def _read_workers(self) -> None:
         self._workers = [worker for worker in self._store.workers() if not worker.crashed]
