@@ -349,3 +349,25 @@ def test_a_worker_is_quieted_resumed_and_stopped(memory: Rota, page: Page, scree
         click(page, "Stop worker")
         reports(page, "Asked worker mail-1 to stop.")
         assert worker.wait(PATIENCE)
+
+
+def test_the_date_filters_are_folded_until_one_is_used(visits: Visits, url: str) -> None:
+    page = visits.page(viewport=SCREENS["desktop"])
+    page.goto(f"{url}/jobs")
+    field = page.get_by_label("Enqueued from")
+    assert field.is_hidden()
+    page.get_by_text("Dates", exact=True).click()
+    field.fill("2020-01-01T00:00")
+    field.press("Enter")
+    page.wait_for_url(re.compile("since="))
+    expect(field).to_be_visible()
+    usable(page)
+
+
+def test_the_table_of_tasks_fits_a_laptop(visits: Visits, shop: Shop, url: str) -> None:
+    write_sample_history(shop.app)
+    page = visits.page()
+    page.goto(f"{url}/tasks")
+    for width in (1280, 1366, 1440, 1536):
+        page.set_viewport_size({"width": width, "height": 768})
+        assert page.locator(".scroll").evaluate("table => table.scrollWidth - table.clientWidth") == 0, width

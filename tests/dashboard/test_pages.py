@@ -282,3 +282,9 @@ def test_schedules_are_also_given_in_words(memory: Rota) -> None:
     page = client_of(memory).get("/schedules").text
     assert "At 06:30 on Monday" in page
     assert "Every 2 weeks" in page
+
+
+def test_status_filters_the_job_list_like_state(client: Client, shop: Shop) -> None:
+    text = client.get("/jobs?status=failed").text
+    assert shop.failed[0].id in text
+    assert shop.succeeded.id not in text

@@ -52,6 +52,8 @@ STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State
 def filters_of(values: Mapping[str, str]) -> dict[str, str]:
     """Return the search parameters that are set."""
     filters = {name: values[name] for name in FILTERS if values.get(name)}
+    if values.get("status"):  # its name in the Python API
+        filters.setdefault("state", values["status"])
     if not filters.get("q", "").strip():
         filters.pop("q", None)
     if "state" in filters:
