@@ -6,7 +6,7 @@ import logging
 import os
 import threading
 from collections.abc import Callable, Mapping, Sequence
-from contextlib import AbstractContextManager, nullcontext
+from contextlib import AbstractContextManager, nullcontext, suppress
 from contextvars import Context
 from shlex import quote
 from typing import NamedTuple
@@ -18,6 +18,7 @@ from rota.codec import message_of
 from rota.errors import ConfigError, StoreError, StoreSealed, StoreUnavailable
 from rota.execution.limits.changes import PermitBackfill, StaleHolds
 from rota.model import UNFINISHED, Filter, WorkerRow
+from rota.rules.limits.sizes import describe_size
 from rota.stores.base import Store, WorkerChannel
 from rota.stores.base.gates import AT_MOST_ONCE
 from rota.stores.fallback import extended, implements
@@ -133,12 +134,28 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
         len(app.tasks),
         ", ".join(sorted(app.tasks)) or "none",
     )
+    with suppress(Exception):  # the dispatcher will hit and log any real problem
+        _log_overrides(app, store)
     if row.quiet:
         log.warning("this worker is quiet on request: resume it with rota workers resume %s", quote(row.name))
     if THREADS_INHERIT and app._propagator is not None:
         log.warning("a pool's thread keeps the context variables of the job that starts it: %s", INHERITANCE_REMEDY)
     for warning in _warnings(app, store, row, weights):
         log.warning("%s", warning)
+
+
+def _log_overrides(app: App, store: Store) -> None:
+    """Log the limits whose size is not the declared one, because an override survives the deploy that changes the code."""
+    if app._limit_registry is None:
+        return
+    declared = app._limit_registry.sizes({})
+    overridden = [
+        f"{name!r} is {describe_size(size)} ({describe_size(declared[name])} in the code)"
+        for name, size in app._limit_registry.sizes(store.overrides()).items()
+        if size != declared[name]
+    ]
+    if overridden:
+        log.info("these limits are overridden until you run rota limits clear: %s", ", ".join(sorted(overridden)))
 
 
 def _is_retried(error: StoreError, burst: bool) -> bool:

@@ -10,6 +10,7 @@ import pytest
 from rota import ConfigError, Limit, Rota, State
 from support.app_helpers import admitted
 from support.apps import Clock
+from support.patience import PATIENCE
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
@@ -117,3 +118,18 @@ def test_one_of_several_limits_that_the_code_dropped_holds_nobody(store_url: str
         new.task(name="build", concurrency=1)(lambda: None)
         clock.forward(60)  # a room that holds jobs is looked at this often
         assert len(new.drain()) == 2
+
+
+@pytest.mark.parametrize("store_url", ["memory"], indirect=True)
+def test_a_starting_worker_logs_the_overridden_limits_in_one_line(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+    call = app.task(name="call", rate="10/m", concurrency=2)(lambda: None)
+    app.task(name="build", concurrency=1)(lambda: None)
+    app.set_limit("rate of call", "50/m")
+    app.set_limit("concurrency of build", 3)
+    with caplog.at_level("INFO", "rota"), app.beside():
+        call.enqueue().wait(PATIENCE)
+    [record] = [each for each in caplog.records if "rota limits clear" in each.message]
+    assert record.levelname == "INFO"
+    assert record.message.endswith(
+        ": 'concurrency of build' is 3 at once (1 at once in the code), 'rate of call' is 50/m (10/m in the code)"
+    )
