@@ -57,6 +57,13 @@ def later():
     redis.from_url("redis://cache").llen("visits")
     client = app.broker_connection().channel().client
     client.llen("celery")
+    client.lindex("celery", -1)
+    with app.connection().channel() as opened:
+        opened.client.lrange("celery", 0, -1)
+
+def unrelated(self, channel):
+    self.client.get("/")
+    channel.client.post("hello")
 """
 EXPIRING = """
 import os, time
@@ -130,7 +137,8 @@ def test_check_finds_code_that_takes_the_broker_for_redis(tmp_path, call, status
     done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, check=False)
     assert (done.returncode, "has llen but not dbsize" in done.stdout) == (status, bool(status)), done.stdout + done.stderr
     found = sorted(" ".join(line.split()[1:3]) for line in done.stdout.splitlines() if line.startswith("differs: shop.py"))
-    assert found == ["shop.py:12 passes", "shop.py:12 reads"]
+    at_startup = ["shop.py:8 calls"] if status else []
+    assert found == ["shop.py:12 passes", "shop.py:12 reads", "shop.py:16 calls", "shop.py:18 calls", *at_startup]
     assert "broker_url is not Rota's yet" in done.stdout
 
 

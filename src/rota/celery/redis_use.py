@@ -15,6 +15,7 @@ from rota import NotSupported
 _INSTEAD = "connect to Redis with a URL of its own, and count a queue with channel.queue_declare(name).message_count"
 _BROKER_URL = re.compile(r"broker_(read_|write_)?url", re.IGNORECASE)
 _CONNECTS = re.compile(r"(^|\.)(from_url|create_redis(_pool)?)$")
+_CHANNEL_CLIENT = re.compile(r"\.(channel\(\)|default_channel)\.client$")
 
 
 class NotRedis(NotSupported, AttributeError):
@@ -35,10 +36,10 @@ class Client:
 
 
 def differences(celery: Any) -> Iterator[str]:
-    """Yield the places in the application's source that reach the broker through a Redis client of their own."""
+    """Yield the places in the application's source that reach the broker through a Redis client."""
     for path in _sources(celery):
         with suppress(OSError, SyntaxError, ValueError):
-            if re.search("from_url|create_redis|llen", source := path.read_text("utf-8")):
+            if re.search("from_url|create_redis|llen|channel", source := path.read_text("utf-8")):
                 where = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
                 yield from (f"{where}:{line} {how}" for line, how in _uses(ast.parse(source), celery.amqp.queues))
 
@@ -46,8 +47,15 @@ def differences(celery: Any) -> Iterator[str]:
 def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
     assignments = (node for node in ast.walk(tree) if isinstance(node, ast.Assign))
     values = [(ast.unparse(to), ast.unparse(node.value)) for node in assignments for to in node.targets]
+    items = (node for node in ast.walk(tree) if isinstance(node, ast.withitem))
+    values += [(ast.unparse(item.optional_vars), ast.unparse(item.context_expr)) for item in items if item.optional_vars]
     aliases = {name for name, value in values if _BROKER_URL.search(value)}
     channel_clients = {name for name, _ in values} - {name for name, value in values if not value.endswith(".client")}
+    # Scopes are not followed, so a name is known only if it has one value in the whole file and is no parameter.
+    latest = dict(values)
+    ambiguous = {name for name, value in values if value != latest[name]}
+    ambiguous |= {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
+    known = {name: value for name, value in values if name not in ambiguous}
     for node in ast.walk(tree):
         if not isinstance(node, ast.Call):
             continue
@@ -58,6 +66,9 @@ def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
         client, _, method = function.rpartition(".")
         if client and method == "llen" and names_queue and not client.endswith(".client") and client not in channel_clients:
             yield node.lineno, "reads a queue's list in Redis, which stays empty: use channel.queue_declare(name).message_count"
+        owner, _, attribute = known.get(client, client).rpartition(".")
+        if method != "llen" and _CHANNEL_CLIENT.search(f"{known.get(owner, owner)}.{attribute}"):
+            yield node.lineno, f"calls {method} on a channel's client, which has only llen on Rota: {_INSTEAD}"
 
 
 def _sources(celery: Any) -> list[Path]:
