@@ -9,6 +9,7 @@ import threading
 from collections.abc import Callable, Iterator
 from contextlib import closing
 
+import anyio
 import psutil
 import pytest
 
@@ -186,6 +187,25 @@ def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
 
     # Were the loop held up, nobody would let the body go.
     assert asyncio.run(serve()).refresh().status is State.SUCCEEDED
+
+
+def test_a_cancelled_anyio_scope_ends_after_the_jobs_are_released(app: Rota) -> None:
+    begun = asyncio.Event()
+
+    @app.task
+    async def slow() -> None:
+        begun.set()
+        await anyio.sleep_forever()
+
+    async def serve() -> None:
+        job = await slow.aenqueue()
+        with anyio.CancelScope() as scope:
+            async with app.beside(shutdown_timeout=600):
+                await begun.wait()
+                scope.cancel()
+        assert (scope.cancelled_caught, job.refresh().status, app.workers()) == (True, State.QUEUED, [])
+
+    asyncio.run(serve())
 
 
 def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:

@@ -11,7 +11,7 @@ import os
 import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from contextvars import Context
 from datetime import timedelta
 from functools import partial
@@ -381,7 +381,12 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None])
     try:
         await asyncio.shield(ended)
     except asyncio.CancelledError:
-        on_cancel()
+        anyio = sys.modules.get("anyio")
+        # A cancelled AnyIO scope cancels every await. Waiting again each time would spin, and starve the call of the GIL.
+        with nullcontext() if anyio is None else anyio.CancelScope(shield=True):
+            while not ended.done():
+                on_cancel()  # repeated, because it has no effect until the call has begun
+                await asyncio.wait([ended], timeout=0.1)
         await ended
         raise
 
