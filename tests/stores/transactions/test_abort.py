@@ -15,8 +15,8 @@ import asyncpg
 import psycopg
 import pytest
 from django.db.transaction import atomic
-from psycopg_pool import ConnectionPool, PoolTimeout
-from sqlalchemy import text
+from psycopg_pool import AsyncConnectionPool, ConnectionPool, PoolTimeout
+from sqlalchemy import NullPool, text
 from sqlalchemy.orm import Session
 
 from rota import Rota, current_job
@@ -197,7 +197,7 @@ def test_the_connection_of_a_resource_loses_its_locks_and_serves_the_next_job(po
             seen.append(bool(shop._look(IS_FREE)))
         db.get().execute(shop.order(number))
 
-    with psycopg.connect(shop.url, autocommit=True) as connection:
+    with psycopg.connect(shop.url, autocommit=True, prepare_threshold=0) as connection:
         pay.enqueue_many([(1,), (2,)])
         app.drain()
     assert (seen, rows(shop)) == ([True], [2])
@@ -334,6 +334,48 @@ def test_a_psycopg_pool_replaces_a_dropped_connection_only_once(postgres_shop: S
         write_through(pool, "select 1")
         with pool.connection(PATIENCE), pytest.raises(PoolTimeout):
             pool.getconn(0.2)
+
+
+def test_a_psycopg_pool_under_sqlalchemy_gets_a_dropped_connection_back(postgres_shop: Shop, caplog) -> None:
+    def db():
+        with Session(engine) as session, session.begin():
+            yield session
+
+    def write(target, statement: str) -> None:
+        target.execute(text(statement))
+
+    with (
+        ConnectionPool(postgres_shop.url, min_size=1, close_returns=True, open=False) as pool,
+        an_engine(postgres_shop.url, poolclass=NullPool, creator=pool.getconn) as engine,
+    ):
+        check_the_pool_is_free_while_work_is_stuck(postgres_shop, db, write, partial(write_through, pool), caplog)
+        assert (pool.get_stats().get("returns_bad"), pool.max_size) == (1, 1)
+
+
+def test_an_async_psycopg_pool_under_sqlalchemy_gets_a_dropped_connection_back(postgres_shop: Shop, caplog) -> None:
+    shop, app = postgres_shop, postgres_shop.app
+    pool = AsyncConnectionPool(shop.url, min_size=1, close_returns=True, open=False)
+
+    @app.resource
+    async def engine():
+        async with pool, an_async_engine(shop.url, "psycopg", poolclass=NullPool, async_creator=pool.getconn) as opened:
+            yield opened
+
+    @app.transaction
+    async def db():
+        async with engine.get().begin() as connection:
+            yield connection
+
+    @app.task(max_attempts=1)
+    async def pay(number: int) -> None:
+        await (await db.aget()).execute(text(shop.order(number)))
+        if number == 1:
+            await ignore_cancellation()
+            await asyncio.to_thread(eventually, lambda: "is disconnected" in caplog.text)
+
+    pay.enqueue_many([(1,), (2,)])
+    app.drain()
+    assert (rows(shop), pool.get_stats().get("returns_bad")) == ([2], 1)
 
 
 def test_djangos_pool_replaces_a_dropped_connection(postgres_shop: Shop, caplog) -> None:

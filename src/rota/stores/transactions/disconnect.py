@@ -15,6 +15,7 @@ import sys
 import threading
 from collections.abc import Callable
 from contextlib import ExitStack, suppress
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any
 
@@ -77,9 +78,12 @@ def roll_back(connection: Any, loop: AbstractEventLoop | None) -> None:
     try:
         if uses_libpq(connection):
             _cancel(connection)
+            execute = connection.cursor().execute
+            if is_from(connection, "psycopg"):
+                execute = partial(execute, prepare=False)  # Postgres cannot prepare two statements as one
             # Limit the wait for the driver's lock, which the other thread holds while it is inside `copy()` or `stream()`.
             with dropped_if_late(connection):
-                _call(connection.cursor().execute, _ROLL_BACK_AND_FAIL, loop)
+                _call(execute, _ROLL_BACK_AND_FAIL, loop)
         else:
             _call(_roll_back_asyncpg, connection, loop)
     except Exception as error:
@@ -118,6 +122,19 @@ def enlarge_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStac
 
         run_coroutine_threadsafe(_aresize(pool, 1), loop)
         undo.callback(lambda: run_coroutine_threadsafe(_aresize(pool, -1), loop))
+
+
+def return_to_pool(connection: Any, loop: AbstractEventLoop | None) -> None:
+    """Return a dropped connection to a psycopg pool that relies on `close`, which does nothing on such a connection."""
+    pool: Any = getattr(connection, "_pool", None)
+    if not getattr(pool, "close_returns", False):
+        return
+    if not iscoroutinefunction(pool.putconn):
+        pool.putconn(connection)
+    elif loop is not None:
+        from asyncio import run_coroutine_threadsafe
+
+        run_coroutine_threadsafe(pool.putconn(connection), loop)
 
 
 def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[], bool]) -> None:
