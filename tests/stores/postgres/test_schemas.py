@@ -139,3 +139,17 @@ def test_jobs_finish_and_are_counted_in_a_schema_that_was_renamed(postgres_serve
             app.task(name="t")(lambda: None)
             app.drain()
             assert [(count.state, count.jobs) for count in app.stats().counts] == [("succeeded", 1)]
+
+
+def test_row_level_security_that_hides_the_rows_is_named(postgres_server: PostgresServer) -> None:
+    with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as admin:
+        with Rota(url) as owner:
+            owner.store.open()
+        admin.execute("create role screened login in role pg_read_all_data, pg_write_all_data")
+        admin.execute("alter table rota_migrations enable row level security")
+        with Rota(url.replace("postgres@", "screened@")) as app:
+            with pytest.raises(SchemaMismatch, match="row-level security hides"):
+                app.store.open()
+            admin.execute("create policy everything on rota_migrations using (true)")
+            app.store.open()
+        admin.execute("drop role screened")

@@ -81,6 +81,7 @@ ONLY_POSTGRES = {
     "lock_jobs",
     "lock_migrations",
     "migration_lock_holders",
+    "migrations_hidden",
     "newest_finished",
     "oldest_transaction",
     "pass_on_wakeup",

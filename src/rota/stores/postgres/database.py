@@ -399,7 +399,17 @@ class PostgresDatabase:
         with self._pool.session(self._queries, "generic") as session:
             params = {**self._schema_params(), "jobs_table": "rota_jobs"}
             [(has_tables, _)], [self._identity] = session.send([("tables", params), ("server_identity", params)])
-            return has_tables and is_compatible(session.run, self.kind)
+            if not has_tables:
+                return False
+            if is_compatible(session.run, self.kind):
+                return True
+            [[is_hidden]] = session.run("migrations_hidden", params)
+        if is_hidden:
+            raise SchemaMismatch(
+                f"in the schema {self._queries.schema!r} of {self.url} row-level security hides the rows of the store's "
+                "tables from this user: disable it on Rota's tables, or give this user a policy that allows all their rows"
+            )
+        return False
 
     def _upgrade(self) -> None:
         """Migrate the tables, or raise an error that explains why this process cannot."""

@@ -474,6 +474,10 @@ id > (lpad(to_hex((:now - :span) / 1000 - 5000), 12, '0') || '-7000-8000-0000000
 -- Whether the tables exist, and whether their schema does.
 select to_regclass(:migrations) is not null, exists (select 1 from pg_namespace where nspname = :schema)
 
+-- name: migrations_hidden
+-- Whether row-level security keeps this user from seeing any migration.
+select row_security_active(to_regclass(:migrations)) and not exists (select 1 from rota_migrations)
+
 -- name: existing_tables
 -- The tables in the schema of the table of migrations.
 select relname::text
