@@ -624,6 +624,18 @@ for deletes in (False, True):
 """)
 
 
+def test_a_schedule_that_loses_its_prefix_is_not_listed_again(run: Callable[[str], str]) -> None:
+    run("""
+tenants.instrument()
+for deleted in (0, 1):
+    for name in ("acme", "bolt"):
+        for_tenant(name).save_schedule(nightly(), name)
+    page = app.schedules()
+    assert app.delete_schedule("note", page[deleted].name)
+    assert app.schedules(after=("note", page[1].name)) == []
+""")
+
+
 def test_check_names_the_schedules_that_stay_paused_for_a_restored_tenant(run: Callable[[str], str]) -> None:
     run("""
 def reported():

@@ -72,8 +72,12 @@ def listed_in_public(
             remaining = remaining[: wanted.limit + 1]  # the last page may have had all schedules of the first name
         on_page = set(remaining)
         renamed = _listed_names(client, on_page)
+        is_start_deleted = wanted.after not in keys
         page = []
         for key in keys:
+            # The last page had this schedule with its prefix, which it loses if the caller deletes its namesakes.
+            if key == wanted.after or (is_start_deleted and _position(*key) < start):
+                continue
             shown = renamed.get(key, key[1])
             position = _position(key[0], shown)
             if position[:2] in on_page and position > start and name in (None, shown):

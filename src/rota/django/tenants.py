@@ -40,7 +40,8 @@ def instrument(*, confine: bool = False) -> None:
     Each tenant gets its own keys, sequences and schedule names. The dashboard is refused outside the public schema.
 
     With `confine`, code in a tenant can read and change only that tenant's jobs, and calls that cover the whole store raise
-    `ConfigError`. Without it, they reach all jobs, and log one warning. A later call without `confine` does not undo it.
+    `ConfigError`. Without it, they reach all jobs, and the first sync call that does so logs a warning. A later call without
+    `confine` does not undo it.
 
     Raises `ConfigError` if django-tenants is not an installed app.
     """
