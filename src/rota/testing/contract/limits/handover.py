@@ -35,13 +35,19 @@ _FAST = mail(rate="25/s")
 
 
 def _hand_over(
-    store: Store, worker: str, ended: Sequence[Claimed], size: int = 1, slots: int = 10, tasks: tuple[str, ...] = ("mail",)
+    store: Store,
+    worker: str,
+    ended: Sequence[Claimed],
+    size: int = 1,
+    slots: int = 10,
+    tasks: tuple[str, ...] = ("mail",),
+    outcome: Released | None = None,
 ) -> FinishResult:
     terms = Handover((MAIL, "rate of post"), {MAIL: (size, tasks)})
     with open_channel(store) as channel:
         if not getattr(channel, "hands_over", False):
             pytest.skip("the store's channel does not hand permits over")
-        completions = [Completion(each.id, each.claim, Succeeded(), places=_PERMIT) for each in ended]
+        completions = [Completion(each.id, each.claim, outcome or Succeeded(), places=_PERMIT) for each in ended]
         channel.post(worker, completions, ClaimRequest(worker, ("default",), slots, handover=terms, skip_paused=True), NOW)
         return next_result(channel)
 
@@ -134,6 +140,11 @@ class Handovers:
         succeed(store, worker, first)
         admit(store, worker, TWO, queues=("elsewhere",))
         assert ids(_hand_over(store, worker, [second], size=1).claimed) == [jobs[2].id]
+
+    def test_a_handover_does_not_overtake_the_prefetched_job_that_it_releases(self, store: Store) -> None:
+        worker, prefetched, _ = _one_running(store)
+        handed = _hand_over(store, worker, prefetched, outcome=Released("no slot", keeps_position=True)).claimed
+        assert ids(handed or admit_all(store, worker, ONE)) == ids(prefetched)
 
     def test_a_handover_obeys_a_cooldown(self, store: Store) -> None:
         worker, running, held = _one_running(store)
