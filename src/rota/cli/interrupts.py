@@ -19,37 +19,46 @@ def interruptible(summary: Callable[[], str]) -> Iterator[Guard]:
 
     Yields a guard that delays signals. A second Ctrl+C is not delayed, because the store may hang.
     """
-    received: list[int] = []
-    guarded = 0
-
-    def stop() -> None:
-        raise KeyboardInterrupt if received[-1] == signal.SIGINT else SystemExit(128 + received[-1])
-
-    def handle(number: int, _frame: object) -> None:
-        received.append(number)
-        if (not guarded and len(received) == 1) or (number == signal.SIGINT and len(received) > 1):
-            stop()
-
-    @contextmanager
-    def guard() -> Iterator[None]:
-        nonlocal guarded
-        guarded += 1
-        try:
-            yield
-        finally:
-            guarded -= 1
-        if received and not guarded:
-            stop()
-
+    signals = _Signals()
     with ExitStack() as stack:
         if threading.current_thread() is threading.main_thread():
             for number in _SIGNALS:
                 if signal.getsignal(number) not in (signal.SIG_IGN, None):
-                    stack.callback(signal.signal, number, signal.signal(number, handle))
+                    stack.callback(signal.signal, number, signal.signal(number, signals.handle))
         try:
-            yield guard
+            yield signals.delayed
         except BaseException:
             if text := summary():
                 with suppress(OSError):  # stderr may be the closed pipe
                     echo(text, err=True)
             raise
+
+
+class _Signals:
+    def __init__(self) -> None:
+        self._received: int | None = None
+        self._open_guards = 0
+
+    def handle(self, number: int, _frame: object) -> None:
+        is_first = self._received is None
+        self._received = number
+        if is_first and not self._open_guards:
+            _stop(number)
+        if not is_first and number == signal.SIGINT:
+            _stop(number)
+
+    @contextmanager
+    def delayed(self) -> Iterator[None]:
+        self._open_guards += 1
+        try:
+            yield
+        finally:
+            self._open_guards -= 1
+        if self._received is not None and not self._open_guards:
+            _stop(self._received)
+
+
+def _stop(number: int) -> None:
+    if number == signal.SIGINT:
+        raise KeyboardInterrupt
+    raise SystemExit(128 + number)
