@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any, NoReturn
 
 from msgspec import Struct
@@ -10,12 +9,6 @@ from msgspec import Struct
 from rota.codec.failures import is_reporting
 from rota.model.control import Abandon, Halt
 from rota.model.step_advice import mismatch, retry_from
-
-_OPERATORS = "add sub mul truediv floordiv mod pow and or xor lshift rshift matmul divmod".split()  # noqa: SIM905
-_USES = (  # noqa: SIM905
-    "eq ne lt le gt ge hash bool len iter next reversed contains getitem setitem delitem call enter exit aiter await "
-    "int float index round abs neg bytes fspath reduce_ex"
-).split()
 
 
 class Part(Struct, frozen=True):
@@ -54,25 +47,46 @@ def unsaved(part: Part, attributes: dict[str, Any] | None = None, base: type = o
     The attributes `__str__`, `__repr__` and `__bool__` are what those methods return.
     """
     known = attributes or {}
+    fail: Any = part.fail
 
-    def attribute(_: object, name: str) -> Any:
-        if name in known:
-            return known[name]
-        if name.startswith("__"):  # libraries probe for special methods
-            raise AttributeError(name)
-        return part.child(name).fail()
+    # The class is local because a stand-in has no attribute of its own, which the task could read.
+    class Unsaved(base):  # type: ignore[misc]
+        __qualname__ = "Unsaved"
 
-    members: dict[str, Any] = {f"__{name}__": part.fail for name in (*_USES, *_OPERATORS, *(f"r{each}" for each in _OPERATORS))}
-    members |= {f"__{name}__": lambda *_: part.text() for name in ("str", "repr", "format")}
-    members |= {"__getattr__": attribute, "__dict__": property(part.fail)}
-    members["__class__"] = property(lambda self: type(self) if is_reporting() else part.fail())  # `isinstance` reads it
-    members |= {name: _returning(known[name]) for name in ("__str__", "__repr__", "__bool__") if name in known}
-    if "__str__" in known:
-        members["__format__"] = lambda self, spec: format(str(self), spec)
-    if base is not object:
-        members |= {"args": property(part.fail), "__bool__": lambda _: True, "__hash__": object.__hash__}
-    return type("Unsaved", (base,), members)()
+        def __getattr__(self, name: str) -> Any:
+            if name in known:
+                return known[name]
+            if name.startswith("__"):  # libraries probe for special methods
+                raise AttributeError(name)
+            return part.child(name).fail()
 
+        def __str__(self) -> Any:
+            return known["__str__"] if "__str__" in known else part.text()
 
-def _returning(value: object) -> Callable[[object], object]:
-    return lambda _: value
+        def __repr__(self) -> Any:
+            return known["__repr__"] if "__repr__" in known else part.text()
+
+        def __format__(self, spec: str) -> str:
+            return format(str(self), spec) if "__str__" in known else part.text()
+
+        def __bool__(self) -> Any:
+            if base is not object:
+                return True
+            return known["__bool__"] if "__bool__" in known else fail()
+
+        __class__: Any = property(lambda self: type(self) if is_reporting() else fail())  # `isinstance` reads it
+        __dict__: Any = property(fail)
+        __eq__ = __ne__ = __lt__ = __le__ = __gt__ = __ge__ = __hash__ = fail
+        __len__ = __iter__ = __next__ = __reversed__ = __contains__ = __getitem__ = __setitem__ = __delitem__ = fail
+        __call__ = __enter__ = __exit__ = __aiter__ = __await__ = __bytes__ = __fspath__ = __reduce_ex__ = fail
+        __int__ = __float__ = __index__ = __round__ = __abs__ = __neg__ = fail
+        __add__ = __sub__ = __mul__ = __truediv__ = __floordiv__ = __mod__ = __pow__ = __matmul__ = __divmod__ = fail
+        __radd__ = __rsub__ = __rmul__ = __rtruediv__ = __rfloordiv__ = __rmod__ = __rpow__ = __rmatmul__ = __rdivmod__ = fail
+        __and__ = __or__ = __xor__ = __lshift__ = __rshift__ = fail
+        __rand__ = __ror__ = __rxor__ = __rlshift__ = __rrshift__ = fail
+
+        if base is not object:
+            args = property(fail)
+            __hash__ = object.__hash__
+
+    return Unsaved()
