@@ -361,7 +361,7 @@ class StepAttempts:
         if failure is not None:
             self._run.retrying[step] = StepFailure(replace(failure, trace=failure_of(error).trace), is_new=True)
         stored_name = attempt_name(step, len(failed_attempts(self._journal.saved, step)))
-        self._journal.add_due(stored_name, msgspec.json.encode(failed_attempt).decode())
+        self._journal.add(stored_name, msgspec.json.encode(failed_attempt).decode(), is_due=True)
         if delay is not None:
             log.warning(
                 "job %s (%s): attempt %d of %d of the step %r failed, and it is retried in %s: %s",

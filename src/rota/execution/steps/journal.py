@@ -13,7 +13,6 @@ from collections import Counter, deque
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from itertools import count, takewhile
-from typing import NamedTuple
 
 import msgspec
 
@@ -39,10 +38,13 @@ _PROGRESS = ("", SIGNAL, GATHER, *TYPES)
 """The tags of the links that count as a job's progress."""
 
 
-class Entry(NamedTuple):
+class Entry(msgspec.Struct):
     name: str
     text: str
     children: Sequence[NewJob]
+    is_due: bool
+    """Whether the entry must be written before the run ends."""
+    is_written: bool = False
 
 
 def _tag(stored: str) -> str:
@@ -73,10 +75,7 @@ class Journal:
         self._numbers: Counter[tuple[str, str]] = Counter()
         """By step and tag, the number at which `add_numbered` begins to search."""
         self._queue: deque[Entry] = deque()
-        self._written = 0
-        """How many entries have left the queue."""
-        self._last_warning = self._last_due = 0
-        """What `_written` will be once the last warning, or the last entry of `add_due`, is written."""
+        self._last_warning: Entry | None = None
         self._writing = threading.Lock()
 
     def load(self, *, patient: bool = True) -> None:
@@ -122,22 +121,16 @@ class Journal:
         if step == self._unreached:
             self._unreached = None
 
-    def add(self, name: str, text: str, children: Sequence[NewJob] = ()) -> None:
+    def add(self, name: str, text: str, children: Sequence[NewJob] = (), *, is_due: bool = False) -> None:
         """Queue an entry."""
         with self._run.lock:
             self.saved[name] = text
-            self._queue.append(Entry(name, text, children))
-
-    def add_due(self, name: str, text: str) -> None:
-        """Queue an entry that is written at the latest when the run ends."""
-        with self._run.lock:
-            self.add(name, text)
-            self._last_due = self._written + len(self._queue)
+            self._queue.append(Entry(name, text, children, is_due))
 
     @property
     def has_due(self) -> bool:
         """Whether an entry is queued that must be written before the run ends."""
-        return self._written < self._last_due
+        return any(entry.is_due for entry in self._queue.copy())
 
     def add_numbered(self, step: str, tag: str, text: str) -> str:
         """Queue an entry under the lowest number that is free, and return its stored name."""
@@ -156,7 +149,34 @@ class Journal:
             if count != self.replay_state.conflicts.get(step, 0):
                 self.replay_state.conflicts[step] = count
                 self.mark("", Mark(conflicts={step: count}))
-                self._last_due = self._written + len(self._queue)
+                self._queue[-1].is_due = True
+
+    def note_inner_step(self, event: str, scope: str) -> None:
+        """Record from which step the inner step with this `ended` event is called."""
+        if self.replay_state.inside.get(event) != scope:
+            self.replay_state.inside[event] = scope
+            self.mark("", Mark(inside={event: scope}))
+
+    def note_skipped(self, steps: list[str]) -> None:
+        self.replay_state.skipped.update(steps)
+        self.mark("", Mark(skipped=steps))
+
+    def note_duration(self, seconds: float, beginnings: dict[str, str | None]) -> None:
+        """Record how long the run has lasted, with the steps that have begun since the last such record."""
+        self.replay_state.seconds = max(self.replay_state.seconds or 0.0, seconds)
+        self.mark("", Mark(seconds=round(seconds, 1), began=beginnings))
+
+    def note_concurrent_wait(self, name: str) -> None:
+        """Record that a wait that began alone now runs beside other steps."""
+        self.replay_state.unordered.remove(name)
+        self.mark("", Mark(pending=[name]))
+
+    def make_strict(self) -> None:
+        """Record that a skipped step fails the job from now on."""
+        with self._run.lock:
+            if not self.replay_state.strict:
+                self.replay_state.strict = True
+                self.mark("", Mark(strict=True))
 
     def warn(self, message: str) -> None:
         """Log a warning, and queue it for the job's page unless the job already has it. A rehearsal only collects it."""
@@ -170,12 +190,12 @@ class Journal:
             is_known = any(each == text for name, each in self.saved.items() if _tag(name) == SKIPPED)
             if not is_known:
                 self.add_numbered("", SKIPPED, text)
-                self._last_warning = self._written + len(self._queue)
+                self._last_warning = self._queue[-1]
 
     @property
     def has_warning(self) -> bool:
         """Whether a warning is queued."""
-        return self._written < self._last_warning
+        return self._last_warning is not None and not self._last_warning.is_written
 
     def went_on_after(self, name: str) -> bool:
         """Return whether the task may already have received the outcome of the wait with this stored name.
@@ -215,14 +235,15 @@ class Journal:
     def flush(self) -> None:
         """Write the entries that were added before this call, or end the run."""
         with self._run.lock:
-            end = self._written + len(self._queue)
-        while self._written < end:
+            if not self._queue:
+                return
+            last = self._queue[-1]
+        while not last.is_written:
             with self._writing:
-                if self._written < end:
+                if not last.is_written:
                     self._write(self._queue[0])
                     with self._run.lock:
-                        self._queue.popleft()
-                        self._written += 1
+                        self._queue.popleft().is_written = True
 
     def find_committed(self) -> None:
         """Note the postponed steps that the task's transactions have committed."""
@@ -253,7 +274,7 @@ class Journal:
         self._before_write()
 
         def append(store: JournalStore, known: list[Link]) -> Appended:
-            return store.append_step(*run.claim, known, *entry, run.client.app.now())
+            return store.append_step(*run.claim, known, entry.name, entry.text, entry.children, run.client.app.now())
 
         def write() -> bool:
             """Append the entry, or raise so that `persist` retries. Drop a gather whose jobs a full store keeps refusing."""

@@ -89,7 +89,7 @@ class Losers:
                 mark_count = next(number for number in count() if cancel_mark(wait, number) not in saved)
                 is_marked_cancelled = mark_count % 2 == 1  # the marks alternate between "cancelled" and "called again"
                 if wait in saved and is_marked_cancelled != is_cancelled:
-                    self._journal.add_due(cancel_mark(wait, mark_count), "{}")
+                    self._journal.add(cancel_mark(wait, mark_count), "{}", is_due=True)
 
     def warn_if_forsaken(self, call: Call) -> None:
         """Warn if a wait has taken a message that nothing awaits. Call this when a wait returns a new outcome."""

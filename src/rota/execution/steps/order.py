@@ -177,6 +177,11 @@ class Order:
             self.withdraw(head)
         return skipped
 
+    def stop_looking(self, call: object) -> None:
+        if call in self.looking:
+            self.looking.remove(call)
+            self.wake()
+
     def add(self, waiter: Waiter) -> None:
         # A waiter for a turn is keyed by its event, so that `_next` can look it up. Any other waiter is its own key.
         self._waiters[waiter.goal][waiter.event or waiter] = waiter

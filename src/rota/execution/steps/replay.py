@@ -86,34 +86,37 @@ class Replay:
             self._saw_other_flow |= call.flow is not self._run.attempt.thread_or_task
             order = self._order(call.scope)
             self._began_at = self._run.seconds
-            # Record which step a new inner step is called from.
-            if call.outer is not None and replay_state.inside.get(call.ended) != call.scope and stored is None:
-                replay_state.inside[call.ended] = call.scope
-                self._journal.mark("", Mark(inside={call.ended: call.scope}))
-            has_error = call.ended in replay_state.errors
-            # If an earlier run has recorded the end of this try, the call takes the turn of that `ended` event. Otherwise a
-            # step with a saved value takes the turn of that value.
-            if order.has(call.ended):
-                call.event = call.ended
-                if not (has_error or call.waits):
-                    # `retried_at` has this try only if its error was forgotten.
-                    self._retried_at = max(self._retried_at, replay_state.retried_at.get(call.ended, (-1,)))
-            elif stored is not None and order.has(stored) and not (call.waits or has_error):
-                call.event = stored
+            if call.outer is not None and stored is None:
+                self._journal.note_inner_step(call.ended, call.scope)
+            self._take_saved_turn(order, call, stored)
             order.arrive(call.flow, call.event)
-            # The beginning of a step or of a wait needs no turn, and passes as soon as the task makes the call.
-            if order.has(beginning := began(call.step, call.tries)):
-                call.was_begun = True
-                order.passed(beginning)
-            if call.waits:
-                order.looking.add(call)
-            if call.waits and stored is not None:
-                order.passed(stored)
+            self._pass_beginning(order, call, stored)
             call.before = order.head()
             # An error that was saved without any record of the order gets no turn. An older Rota version saved errors later
             # than they were raised.
-            if has_error and call.ended in replay_state.unordered and replay_state.seconds is None:
+            if call.ended in replay_state.errors and call.ended in replay_state.unordered and replay_state.seconds is None:
                 self.leave(call)
+
+    def _take_saved_turn(self, order: Order, call: Call, stored: str | None) -> None:
+        """Give the call the turn at which it ended in an earlier run, or else the turn of its saved value."""
+        replay_state = self._journal.replay_state
+        may_have_value = not call.waits and call.ended not in replay_state.errors
+        if order.has(call.ended):
+            call.event = call.ended
+            if may_have_value and call.ended in replay_state.retried_at:  # its error was forgotten
+                self._retried_at = max(self._retried_at, replay_state.retried_at[call.ended])
+        elif may_have_value and stored is not None and order.has(stored):
+            call.event = stored
+
+    def _pass_beginning(self, order: Order, call: Call, stored: str | None) -> None:
+        """The beginning of a step or of a wait needs no turn, and passes as soon as the task makes the call."""
+        if order.has(beginning := began(call.step, call.tries)):
+            call.was_begun = True
+            order.passed(beginning)
+        if call.waits:
+            self.look(call)
+            if stored is not None:
+                order.passed(stored)
 
     async def before_new(self, call: Call) -> None:
         """Wait until a step without a saved outcome may begin.
@@ -133,12 +136,8 @@ class Replay:
         if not follows_retry or began_in_failed_run or call.flow is self._run.attempt.thread_or_task:
             await self._wait(call, Goal.REPLAYED, f"began the new step {call.step!r}")
             return
-        # The step begins early, so it might win a race that it would otherwise lose. The replay therefore becomes strict: from
-        # now on, a skipped step fails the job.
-        with self._run.lock:
-            if not self._journal.replay_state.strict:
-                self._journal.replay_state.strict = True
-                self._journal.mark("", Mark(strict=True))
+        # The step begins early, so it might win a race that it would otherwise lose.
+        self._journal.make_strict()
 
     async def before_end(self, call: Call, what: str) -> None:
         """Wait until the run has reached all the saved steps.
@@ -176,9 +175,8 @@ class Replay:
         """Record that a wait that began alone is now concurrent with other steps, so that its end is ordered too."""
         with self._run.lock:
             if self.is_concurrent and stored in self._journal.replay_state.unordered:
-                self._journal.replay_state.unordered.remove(stored)
                 self._mark_run(call)
-                self._journal.mark("", Mark(pending=[stored]))
+                self._journal.note_concurrent_wait(stored)
 
     def expect(self, call: Call) -> None:
         """Record that a step was about to begin, so that the next run waits for it."""
@@ -241,19 +239,18 @@ class Replay:
     def leave(self, call: Call, *, may_return: bool = False) -> None:
         """Give up a call's turn. With `may_return`, the turn is kept for the next call of the same step."""
         with self._run.lock:
-            order = self._orders.get(call.scope)
-            if order is not None and call in order.looking:
-                order.looking.remove(call)
-                order.wake()
-            if (event := call.event) is not None:
-                order = self._order(call.scope)
-                call.event = None
-                if may_return:
-                    order.withdraw(event)
-                else:
-                    if event == order.head():
-                        order.hand_to(call.flow, replayed=not call.is_placed)
-                    order.passed(event)
+            if call.scope in self._orders:
+                self._orders[call.scope].stop_looking(call)
+            if (event := call.event) is None:
+                return
+            call.event = None
+            order = self._order(call.scope)
+            if may_return:
+                order.withdraw(event)
+                return
+            if event == order.head():
+                order.hand_to(call.flow, replayed=not call.is_placed)
+            order.passed(event)
 
     def check_skipped(self, scope: str, what: str) -> None:
         """Skip the next saved steps that the task has not called.
@@ -269,8 +266,7 @@ class Replay:
                 return
             if saved := replay_state.with_outcomes(names, scope):
                 self._report(saved, what)
-            replay_state.skipped.update(names)
-            self._journal.mark("", Mark(skipped=names))
+            self._journal.note_skipped(names)
 
     def depart(self, problem: str, step: str, advice: str | None = None) -> None:
         """Record that the run departs from the saved steps, or fail the job if the replay is strict."""
@@ -308,16 +304,14 @@ class Replay:
 
     def _mark_run(self, call: Call | None) -> None:
         """Queue a mark with the steps that have begun so far. A replay holds this call's outcome until they have begun."""
-        replay_state = self._journal.replay_state
         own = None if call is None else began(call.step, call.tries)
         # The call's own beginning is recorded only if it came before another event that was still to pass.
         beginnings = {event: before for event, before in self._began.items() if event != own or before}
         self._began = {}
-        seconds = replay_state.seconds
+        seconds = self._journal.replay_state.seconds
         # `timeout` allows `2 * seconds + 1` for the saved duration. A run that has taken longer saves its own duration.
         if beginnings or seconds is None or 2 * seconds + 1 < min(self._began_at, _MAX_EXTRA_TIMEOUT):
-            replay_state.seconds = max(replay_state.seconds or 0.0, self._began_at)
-            self._journal.mark("", Mark(seconds=round(self._began_at, 1), began=beginnings))
+            self._journal.note_duration(self._began_at, beginnings)
 
     async def _wait(self, call: Call, goal: Goal, what: str) -> None:
         if not self.is_concurrent or (call.blocking and running_loop() is not None):
@@ -335,13 +329,12 @@ class Replay:
         def pause(wake: Callable[[], object]) -> float | None:
             waiter.wake = wake
             order.add(waiter)
-            if goal is not Goal.REPLAYED and call in order.looking:
-                order.looking.remove(call)
-                order.wake()
-            # Hold outcomes back while calls wait for the saved steps to be read. The task could otherwise cancel such a call
-            # before the replay has seen it.
-            if goal is not Goal.REPLAYED and self.loading:
-                return _LOADING_POLL
+            if goal is not Goal.REPLAYED:
+                order.stop_looking(call)
+                # Hold outcomes back while calls wait for the saved steps to be read. The task could otherwise cancel such a
+                # call before the replay has seen it.
+                if self.loading:
+                    return _LOADING_POLL
             return self._pause(order, waiter, call, what)
 
         try:
