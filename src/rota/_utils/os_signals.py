@@ -245,3 +245,14 @@ def _reset() -> None:
 
 if hasattr(os, "register_at_fork"):
     os.register_at_fork(before=_block, after_in_parent=_unblock, after_in_child=_reset)
+
+
+def describe_exit(code: int | None) -> str:
+    if code is None:
+        return "is gone"
+    if code >= 0:
+        return f"exited with status {code}"
+    try:
+        return f"was killed by {signal.Signals(-code).name}"
+    except ValueError:
+        return f"was killed by signal {-code}"

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Mapping, Sequence
 from datetime import datetime, timedelta
+from functools import cache
 from typing import Any
 
 from django.apps import apps
 from django.conf import settings
+from django.core import checks
 from django.utils import timezone
 
 from rota._utils.ids import is_id
@@ -17,7 +20,6 @@ from rota.django.codec import json_call, shown_call
 from rota.django.config import Config
 from rota.django.discovery import import_tasks
 from rota.django.framework import BaseTaskBackend, exception, signals, unvalidated_copy
-from rota.django.installation import check_installed, log_if_not_installed
 from rota.django.results import new_result, stored_result
 from rota.django.task_class import RotaTask, as_call
 from rota.django.transactions import ProjectApp, find_job, open_transaction
@@ -26,6 +28,8 @@ from rota.rules.messages import call_of
 from rota.rules.schedules.runs import Timing, timing_of
 from rota.tasks.job import Job
 from rota.tasks.task import BoundTask, Calls
+
+log = logging.getLogger("rota")
 
 
 class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
@@ -180,3 +184,30 @@ def _due(run_after: datetime | timedelta | None) -> dict[str, Any]:
     if run_after is not None and timezone.is_naive(run_after):
         return {"run_at": timezone.make_aware(run_after, timezone.get_default_timezone())}
     return {"run_at": run_after}
+
+
+def check_installed(alias: str) -> list[Any]:
+    """Return a warning if the app is not installed. Django must have loaded its app configs."""
+    if apps.is_installed("rota.django"):
+        return []
+    return [
+        checks.Warning(
+            f"TASKS[{alias!r}] uses Rota, but 'rota.django' is not in INSTALLED_APPS. Tasks are enqueued, but there is no "
+            "`manage.py rota` to start a worker, `manage.py migrate` does not create or upgrade Rota's tables, "
+            "and Rota's settings are not checked.",
+            hint="Add 'rota.django' to INSTALLED_APPS, then run `manage.py migrate`.",
+            id="rota.W003",
+        )
+    ]
+
+
+@cache
+def log_if_not_installed(alias: str) -> None:
+    """Log the warning once for each alias.
+
+    Django may never call a backend's `check`: the backport must be an installed app for that, and `django.tasks` must be
+    imported before the checks start.
+    """
+    for warning in check_installed(alias):
+        if warning.id not in settings.SILENCED_SYSTEM_CHECKS:
+            log.warning("(%s) %s %s", warning.id, warning.msg, warning.hint)

@@ -8,7 +8,7 @@ from rota.admin.records import audit_record, iso_timestamp
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Column, name_column, screen_width, write_table
 
 _COLUMNS = (
@@ -24,7 +24,7 @@ _COLUMNS = (
 @click.option("--job", metavar="ID", help="Only the changes of this job. A deleted job needs its full id.")
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of changes.")
 @click.option("--before", type=int, metavar="NEXT", help="List older changes: pass the previous page's `next`.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def audit(ctx: click.Context, job: str | None, limit: int, before: int | None, as_json: bool) -> None:

@@ -18,7 +18,7 @@ from rota.app import Rota
 from rota.cli.alerts.options import AlertOptions, alert_options
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, open_stores, store_option
 from rota.cli.output.console import echo, styled
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import wrap_text
 from rota.cli.params import duration, wait_limits
 from rota.cli.repeats import Repeatable
@@ -52,7 +52,7 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
     metavar="NAME",
     help="Ignore problems with this name. Can be repeated.",
 )
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @alert_options
 @store_option
 @app_or_url_options

@@ -9,7 +9,7 @@ from rota.admin.records import iso_timestamp, key_record
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Column, name_column, write_table
 from rota.stores.previews import previews
 
@@ -20,7 +20,7 @@ COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("statu
 @click.option("--task", help="Only the keys of this task.")
 @click.option("--key", help="With --task: only this key.")
 @click.option("--limit", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_json: bool) -> None:
@@ -65,7 +65,7 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
 @keys.command(short_help="Release a lasting key.")
 @click.argument("task")
 @click.argument("key")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:

@@ -13,7 +13,7 @@ from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.rules.limits.status import LimitStatus
 from rota.tasks.redaction.values import Redactor
@@ -34,7 +34,7 @@ COLUMNS = (
     invoke_without_command=True, short_help="List and override concurrency and rate limits.", subcommand_metavar="[COMMAND]"
 )
 @click.option("--limit", "max_rows", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:

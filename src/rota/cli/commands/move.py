@@ -15,7 +15,7 @@ from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.progress import progress
 from rota.codec.text import visible
 from rota.errors import StoreUnavailable
@@ -35,7 +35,7 @@ _RESUME_HINT = (
 @click.option("--dry-run", is_flag=True, help="Show what would be moved, or what prevents the move.")
 @click.option("--reopen", is_flag=True, help="Abort the move and let the source store accept jobs again.")
 @click.option("--yes", "-y", is_flag=True, help="Skip the confirmation prompt when reopening a store after a completed move.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @click.pass_context
 def move(ctx: click.Context, source: str, target: str | None, dry_run: bool, reopen: bool, yes: bool, as_json: bool) -> None:
     """Move all jobs to another store, with their attempts, results, unique keys and limits.

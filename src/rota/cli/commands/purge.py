@@ -18,7 +18,7 @@ from rota.cli.interrupts import interruptible
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.progress import ShowProgress, progress
 from rota.cli.params import duration
 from rota.codec.text import visible
@@ -36,7 +36,7 @@ _RESUME_HINT = "The repair is incomplete: run the same command again to resume i
 @click.option("--cancelled", type=duration, help="Delete jobs that were cancelled longer ago than this.")
 @click.option("--dry-run", is_flag=True, help="Count the jobs without deleting them.")
 @click.option("--yes", "-y", is_flag=True, help="Skip the confirmation prompt.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def purge(

@@ -18,7 +18,7 @@ from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import state_cells
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration, timestamp
 from rota.model import State
@@ -26,7 +26,7 @@ from rota.rules.queues.pauses import ALL_QUEUES, EVERY, resume_command
 
 
 @click.group(invoke_without_command=True, short_help="List queues; pause and resume them.", subcommand_metavar="[COMMAND]")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def queues(ctx: click.Context, as_json: bool) -> None:
@@ -62,7 +62,7 @@ def queues(ctx: click.Context, as_json: bool) -> None:
 @click.option("--for", "seconds", type=duration, help="Pause for this long, such as 10m. Default: until resumed.")
 @click.option("--until", type=timestamp, metavar="TIMESTAMP", help="Pause until this time, such as 2030-01-31T09:00+01:00.")
 @click.option("--by", help="Who paused the queue, shown in listings. Default: your user and host name.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime | None, by: str | None, as_json: bool) -> None:
@@ -94,7 +94,7 @@ def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime 
 
 @queues.command("resume", short_help="Resume a paused queue.")
 @click.argument("name")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def resume(ctx: click.Context, name: str, as_json: bool) -> None:

@@ -19,7 +19,7 @@ from rota.cli.audit import audit
 from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.codec import encode_untyped
@@ -243,7 +243,7 @@ def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: boo
 @schedules.command("run", short_help="Enqueue a periodic job now.")
 @click.argument("task")
 @click.argument("name", required=False)
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:

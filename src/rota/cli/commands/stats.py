@@ -16,7 +16,7 @@ from rota.cli.commands.workers import COLUMNS, worker_cells
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import Styled, echo, styled
 from rota.cli.output.humanize import COLOURS, state_cells
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, Row, name_column, screen_width, select_columns, write_table
 from rota.cli.params import duration
 from rota.model import State, WorkerRow
@@ -41,7 +41,7 @@ def _period(text: str) -> float:
     help="Show the history of attempts by task or queue instead.",
 )
 @click.option("--since", type=_period, metavar="DURATION", help="The period for --by, at most 30d.  [default: 24h]")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def stats(ctx: click.Context, by: GroupBy | None, since: float | None, as_json: bool) -> None:

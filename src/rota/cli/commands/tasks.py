@@ -14,7 +14,7 @@ from rota.app import Rota
 from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.model.queries import Partial
@@ -28,7 +28,7 @@ _COLUMNS = (
 
 
 @click.group(invoke_without_command=True, short_help="List tasks; pause and resume them.", subcommand_metavar="[COMMAND]")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def tasks(ctx: click.Context, as_json: bool) -> None:

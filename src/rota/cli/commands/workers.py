@@ -16,7 +16,7 @@ from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import short_id
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.model import Filter, JobRow, State, WorkerRow
@@ -56,7 +56,7 @@ _JOBS = (
     invoke_without_command=True, short_help="List workers; quiet, resume and stop them.", subcommand_metavar="[COMMAND]"
 )
 @click.option("--limit", type=click.IntRange(min=1), default=1000, show_default=True, help="Maximum number of running jobs.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def workers(ctx: click.Context, limit: int, as_json: bool) -> None:

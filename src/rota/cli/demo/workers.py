@@ -14,6 +14,7 @@ from typing import IO, Any
 import msgspec
 
 from rota._utils.clock import monotonic
+from rota._utils.os_signals import describe_exit
 
 _RESTART_AFTER = 0.3
 
@@ -65,7 +66,7 @@ class Workers:
         for worker in self.processes:
             if worker.died_at is None and worker.process is not None and worker.process.poll() is not None:
                 worker.died_at = now
-                worker.exit_reason = _describe_exit(worker.process.returncode)
+                worker.exit_reason = describe_exit(worker.process.returncode)
                 changed.append(worker)
             elif worker.died_at is not None and now - worker.died_at >= _RESTART_AFTER:
                 worker.died_at = None
@@ -109,12 +110,3 @@ class Workers:
                 if "event" in record:
                     self.event_counts[record["event"]] += 1
                 self.logs.append(record)
-
-
-def _describe_exit(code: int) -> str:
-    if code >= 0:
-        return f"exited with status {code}"
-    try:
-        return f"was killed by {signal.Signals(-code).name}"
-    except ValueError:
-        return f"was killed by signal {-code}"

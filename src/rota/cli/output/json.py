@@ -11,6 +11,8 @@ import click
 
 from rota.codec.text import json_visible
 
+json_option = click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+
 
 def write_json(record: Mapping[str, Any]) -> None:
     """Print a JSON document to stdout, in UTF-8 regardless of the locale."""

@@ -25,7 +25,7 @@ from msgspec import Struct
 from rota._utils import sentry_scope
 from rota._utils.clock import SECOND, monotonic
 from rota._utils.memory import resident
-from rota._utils.os_signals import is_terminated
+from rota._utils.os_signals import describe_exit, is_terminated
 from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
@@ -431,7 +431,7 @@ class Child:
             cause = f"could not be started: {reason}"
         else:
             self._wait(5)
-            cause = _describe_exit(exit_code := self._process.exitcode)
+            cause = describe_exit(exit_code := self._process.exitcode)
             self.kill()
         prefix = INTERRUPTED_PREFIX if attempt.task.at_most_once else ""
         error = ChildDied(f"{prefix}worker lost: the isolated process {cause}")
@@ -467,17 +467,6 @@ def _start_limit(attempt: Attempt) -> float:
 def _log(attempt: Attempt | None, data: RecordData) -> None:
     with suppress(Exception):  # an application's log filter may raise anything, and the job must continue
         log_forwarded(data, None if attempt is None else CurrentJob(attempt.job, attempt))
-
-
-def _describe_exit(code: int | None) -> str:
-    if code is None:
-        return "is gone"
-    if code >= 0:
-        return f"exited with status {code}"
-    try:
-        return f"was killed by {signal.Signals(-code).name}"
-    except ValueError:
-        return f"was killed by signal {-code}"
 
 
 def mirror(attempt: Attempt, kind: str, value: Any) -> None:

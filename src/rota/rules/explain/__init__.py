@@ -10,6 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
+from rota._utils.formats import plural
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.batches import group_in
 from rota.model.calls import Call
@@ -22,7 +23,7 @@ from rota.rules.explain.occupancy import (
     timeout_of,
     unserved_remedy,
 )
-from rota.rules.explain.phrases import format_duration, format_jobs, format_runtime, format_time
+from rota.rules.explain.phrases import format_duration, format_runtime, format_time
 from rota.rules.explain.waits import Wait, wait_sentences
 from rota.rules.limits.status import LimitStatus
 from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
@@ -308,7 +309,7 @@ def _position(ahead: int | None) -> str:
         return "It is waiting for a free worker slot, with many other jobs in its queue."
     if ahead == 0:
         return "It is next in its queue, waiting for a free worker slot."
-    return f"It is waiting for a free worker slot behind {format_jobs(ahead)} with a higher priority or an earlier due time."
+    return f"It is waiting for a free worker slot behind {plural(ahead)} with a higher priority or an earlier due time."
 
 
 def _turn(ahead: int | None) -> str:
@@ -316,7 +317,7 @@ def _turn(ahead: int | None) -> str:
     if ahead is None:
         return f"{text}, which has many jobs."
     return (
-        f"{text}: it is behind {format_jobs(ahead)} with that key or a higher priority."
+        f"{text}: it is behind {plural(ahead)} with that key or a higher priority."
         if ahead
         else f"{text}: it is that key's next job."
     )
@@ -359,7 +360,7 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         return ["A limit holds it."]
     name = f"Limit {limit.name!r}" + (f" is full for key {limit.key}" if limit.key else " is full")
     was_full = f"Limit {limit.name!r} was full" + (f" for key {limit.key}" if limit.key else "")
-    others = f"It holds {format_jobs(limit.held)}." if limit.held > (job.state is State.HELD) else ""
+    others = f"It holds {plural(limit.held)}." if limit.held > (job.state is State.HELD) else ""
     if limit.key_size is not None and limit.key_size == limit.size:
         others = f"That key has a size of its own, {limit.key_size}. {others}".rstrip()
     another = "another" if limit.left is None else "at least another"

@@ -11,8 +11,9 @@ from typing import Protocol
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.formats import plural
 from rota.model import Count, JobRow, State, WorkerRow
-from rota.rules.explain.phrases import format_duration, format_jobs
+from rota.rules.explain.phrases import format_duration
 from rota.rules.options import timeout_in
 from rota.rules.queues.choice import write_queues
 from rota.rules.queues.pauses import is_paused
@@ -125,7 +126,7 @@ def remedy(load: Occupancy) -> str:
 
 
 def _listed(counts: Sequence[Count]) -> str:
-    parts = [f"{format_jobs(count.jobs)} of {count.task} (queue {count.queue!r})" for count in counts[:_MAX_LISTED]]
+    parts = [f"{plural(count.jobs)} of {count.task} (queue {count.queue!r})" for count in counts[:_MAX_LISTED]]
     rest = sum(count.jobs for count in counts[_MAX_LISTED:])
     return ", ".join(parts) + (f" and {rest} more" if rest else "")
 

@@ -1,4 +1,4 @@
-"""Times, durations and counts as explanations and problems write them."""
+"""Times and durations as explanations and problems write them."""
 
 from __future__ import annotations
 
@@ -23,7 +23,3 @@ def format_duration(micros: Micros) -> str:
 
 def format_runtime(micros: Micros) -> str:
     return f"{micros / 1000:.3g} ms" if micros < SECOND else f"{micros / SECOND:.3g} s"
-
-
-def format_jobs(number: int) -> str:
-    return "1 job" if number == 1 else f"{number} jobs"

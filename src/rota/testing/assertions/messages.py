@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from rota._utils.formats import plural
 from rota.app import Rota
 from rota.errors import NotSupported
 from rota.model import JobRow
@@ -35,7 +36,7 @@ def expect_one(expected: Expected, same: list[JobRow], others: list[JobRow], pen
         return Job(expected.app._client, row.id, row)
     lines = [f"no such job was enqueued: {expected}"]
     if same:
-        lines.append(f"this task has {_count_jobs(len(same))}:")
+        lines.append(f"this task has {plural(len(same))}:")
         nearest = sorted(compared, key=lambda pair: len(pair[1]))[:_MAX_JOBS]
         lines += _describe_differences(expected.app, nearest)
     else:
@@ -58,7 +59,7 @@ def expect_none(expected: Expected, found: list[JobRow], pending: list[JobRow]) 
     compared = [(row, expected.differences(row)) for row in found]
     if same := [row for row, differences in compared if not differences]:
         lines = [f"  {_describe_job(expected.app, row)}" for row in same[:_MAX_JOBS]]
-        raise _failure([f"expected no such job: {expected}", f"found {_count_jobs(len(same))}:", *lines, *_more(len(same))])
+        raise _failure([f"expected no such job: {expected}", f"found {plural(len(same))}:", *lines, *_more(len(same))])
     if uncertain := uncertain_matches(compared):
         raise _failure([f"expected no such job: {expected}", *describe_uncertain(expected, uncertain)])
     if matching := [row for row in pending if row.task == expected.task and not expected.differences(row)]:
@@ -71,7 +72,7 @@ def expect_nothing(app: Rota, found: list[JobRow], pending: list[JobRow]) -> Non
     check_kept(app)
     if found:
         lines = [f"  {_describe_job(app, row)}" for row in found[:_MAX_JOBS]]
-        raise _failure([f"expected no jobs, found {_count_jobs(len(found))}:", *lines, *_more(len(found))])
+        raise _failure([f"expected no jobs, found {plural(len(found))}:", *lines, *_more(len(found))])
     if pending:
         raise _failure(["expected no jobs", *_describe_pending(app, pending)])
 
@@ -85,7 +86,7 @@ def describe_uncertain(expected: Expected, uncertain: Pairs) -> list[str]:
     """Return the message lines for jobs that may match."""
     names = ", ".join(dict.fromkeys(each.name for _, differences in uncertain for each in differences))
     return [
-        f"{_count_jobs(len(uncertain))} may match:",
+        f"{plural(len(uncertain))} may match:",
         *_describe_differences(expected.app, uncertain[:_MAX_JOBS]),
         *_more(len(uncertain)),
         f"{_advice(expected, uncertain)}, or leave out {names}",
@@ -100,7 +101,7 @@ def _advice(expected: Expected, uncertain: Pairs) -> str:
 
 def _describe_pending(app: Rota, pending: list[JobRow]) -> list[str]:
     return [
-        f"{_count_jobs(len(pending))} will be enqueued when an open Django transaction commits:",
+        f"{plural(len(pending))} will be enqueued when an open Django transaction commits:",
         *(f"  {_describe_job(app, row)}" for row in pending[:_MAX_JOBS]),
         *_more(len(pending)),
         "assert on task.using(connection=connection), or use captureOnCommitCallbacks(execute=True)",
@@ -120,10 +121,6 @@ def _describe_differences(app: Rota, compared: Pairs) -> list[str]:
 def _describe_job(app: Rota, row: JobRow) -> str:
     arguments = arguments_by_name(app, row.task, row.args, parents_of(row))
     return f"{row.task}({format_arguments(arguments)}) on queue {row.queue!r}, {row.state}"
-
-
-def _count_jobs(number: int) -> str:
-    return "1 job" if number == 1 else f"{number} jobs"
 
 
 def _more(number: int) -> list[str]:

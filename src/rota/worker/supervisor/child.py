@@ -15,6 +15,7 @@ from msgspec import Struct
 
 from rota._utils.clock import monotonic
 from rota._utils.health import Health
+from rota._utils.os_signals import describe_exit
 from rota.worker.supervisor.config import STABLE_AFTER, restart_delay
 from rota.worker.supervisor.pipe import QUIET_VARIABLE, REQUESTS_VARIABLE, VARIABLE
 
@@ -111,13 +112,7 @@ class Child:
         return f"worker {self._name or self.number} (pid {self.pid})"
 
     def describe_exit(self) -> str:
-        status = self.status or 0
-        if status >= 0:
-            return f"exited with status {status}"
-        try:
-            return f"was killed by {signal.Signals(-status).name}"
-        except ValueError:
-            return f"was killed by signal {-status}"
+        return describe_exit(self.status or 0)
 
     def receive(self, word: str, rest: str) -> None:
         """Record a message from the child."""

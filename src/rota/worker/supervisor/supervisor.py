@@ -11,6 +11,7 @@ import os
 import signal
 import socket
 import sys
+from collections.abc import Sequence
 from pathlib import Path
 from queue import Empty, SimpleQueue
 from types import FrameType
@@ -18,12 +19,12 @@ from types import FrameType
 from msgspec import Struct
 
 from rota._utils.clock import monotonic
+from rota._utils.formats import plural
 from rota._utils.health import STALL_TOLERANCE, Health
 from rota._utils.os_signals import StopRequests
 from rota.model.states import WorkerRequest
 from rota.worker.supervisor.child import Child, Exited, Received, Slot
 from rota.worker.supervisor.config import FIRST_PROCESS_WAIT, STAGGER, START_TIMEOUT, SupervisorConfig, jittered
-from rota.worker.supervisor.fleet import finish_burst, health_of
 from rota.worker.supervisor.reload import FilesChanged, Watch
 from rota.worker.supervisor.rolling_restart import RollingRestart
 from rota.worker.supervisor.system import handled_signals, has_terminal, ignores_sighup, logical_cwd, reap_orphans
@@ -36,6 +37,8 @@ _SUSPENDED_AFTER = 5.0
 """If the supervisor wakes this many seconds late, it assumes that it was suspended and its children were not silent."""
 _PROGRESS_WINDOW = 10.0
 """Seconds within which a thread that is making progress sends a liveness signal."""
+_UNRESPONSIVE_AFTER = 10.0
+"""Seconds without a message after which a process is not ready."""
 
 
 class Signalled(Struct, frozen=True):
@@ -88,7 +91,7 @@ class Supervisor:
         try:
             if self._config.reload:
                 self._watch = Watch(self._config.reload, self._events.put)
-            log.info("supervisor (pid %d) runs %s", os.getpid(), _workers(len(self._slots)))
+            log.info("supervisor (pid %d) runs %s", os.getpid(), plural(len(self._slots), "worker"))
             while not self._finished:
                 self._step()
         finally:
@@ -185,7 +188,7 @@ class Supervisor:
                 slot.start_at = now + position * STAGGER
         if not self._ready and all(slot.child is not None and slot.child.loaded for slot in self._slots):
             self._ready = True
-            self._notifier.ready(_workers(len(self._slots)))
+            self._notifier.ready(plural(len(self._slots), "worker"))
 
     def _joined(self, child: Child) -> None:
         self._any_joined = True
@@ -202,7 +205,7 @@ class Supervisor:
 
     def _restarted(self) -> None:
         log.info("rolling restart: done, every worker is a new process")
-        self._notifier.ready(_workers(len(self._slots)))
+        self._notifier.ready(plural(len(self._slots), "worker"))
 
     def _requested(self, slot: Slot, child: Child, request: str) -> None:
         """Apply an operator's request to a worker's successors. A stopped worker has none."""
@@ -386,7 +389,7 @@ class Supervisor:
             log.info(
                 "stopping %s; press Ctrl+C, or send SIGTERM after 5 s, to release their jobs immediately "
                 "(started at-most-once jobs fail instead)",
-                _workers(len(self._children())),
+                plural(len(self._children()), "worker"),
             )
         for child in self._children():
             if self._signals == 1:
@@ -417,5 +420,25 @@ class Supervisor:
             slot.start_at = now + (slot.number - 1) * STAGGER
 
 
-def _workers(count: int) -> str:
-    return "1 worker" if count == 1 else f"{count} workers"
+def health_of(slots: Sequence[Slot]) -> Health:
+    """Return ready if every slot has a ready process, and live unless all are hung: the supervisor replaces single ones."""
+    children = [slot.child for slot in slots]
+    live = any(child is None or child.health.live for child in children)
+    for number, child in enumerate(children, 1):
+        if child is None:
+            return Health(live, f"worker {number}: not running")
+        if child.loaded and child.silent_for() > _UNRESPONSIVE_AFTER:
+            return Health(live, f"worker {number}: unresponsive")
+        if child.health.problem is not None:
+            return Health(live, f"worker {number}: {child.health.problem}")
+    return Health()
+
+
+def finish_burst(slots: Sequence[Slot]) -> None:
+    """Allow the processes to exit if all are idle. Each checks the store once more before it does."""
+    children = [child for slot in slots for child in slot.children]
+    if all(slot.start_at is None for slot in slots) and all(child.burst != "busy" for child in children):
+        for child in children:
+            if not child.finishing:
+                child.finishing = True
+                child.send("finish")

@@ -12,18 +12,22 @@ import click
 from click.core import ParameterSource
 from msgspec.structs import replace
 
+from rota._utils.formats import plural
 from rota._utils.ids import is_id
 from rota.admin.arguments import edited_payload, fields_of_job, retry_edited
 from rota.admin.audit import PAST_TENSE
 from rota.admin.bulk import BulkChange, Change
-from rota.admin.dependencies.followers import cancelled_again
+from rota.admin.dependencies.followers import cancelled_again, cancelled_followers
 from rota.admin.jobs import where
+from rota.admin.records import step_record
 from rota.admin.search import Search, all_matches
+from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.admin.steps.waits import steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import (
     BulkOptions,
     bulk_change,
+    confirm,
     json_if_stopped,
     preview_followers,
     print_json,
@@ -38,7 +42,6 @@ from rota.cli.commands.jobs.filters import (
     resolve_id,
     search_of,
 )
-from rota.cli.commands.jobs.from_step import confirm_from_step, preview_from_step
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
@@ -383,3 +386,39 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
         return f"is {changed.before}, so it cannot be edited: {EDIT_FINISHED}"
     why = changed.refusal or "another unfinished job has its unique key"
     return f"is {changed.before} and cannot be {PAST_TENSE[transition]}: {why}"
+
+
+def preview_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool, as_json: bool) -> None:
+    plan, revived = retry_plan(app.store, job, step), _followers(app, job, followers)
+    if as_json:
+        counts = {state.value: (state is job.state) + revived * (state is State.CANCELLED) for state in State}
+        steps = {"again": [step_record(each) for each in plan.again], "kept": [step_record(each) for each in plan.kept]}
+        signals = {"signals": dict.fromkeys(plan.signals, "kept" if keep_signals else "forgotten")}
+        write_json({"dry_run": True, "jobs": counts, "total": 1 + revived} | steps | signals)
+        return
+    echo(f"{job.id}  would be retried from the step {step!r}{_with(revived)} (is {job.state})")
+    _print_plan(plan, keep_signals, err=False)
+
+
+def confirm_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool) -> None:
+    """List what will run again, and ask. Raises `MoveRefused` if the job changes before the answer."""
+    _print_plan(retry_plan(app.store, job, step), keep_signals, err=True)
+    confirm(f"Retry job {job.id} ({job.task}, {job.state}) from the step {step!r}{_with(_followers(app, job, followers))}?")
+    retry_plan(app.store, app.get(job.id).row, step).check_current(job.claim, job.state)
+
+
+def _followers(app: Rota, job: JobRow, wanted: bool) -> int:
+    return len(cancelled_followers(app.store, [job.id])[1]) if wanted else 0
+
+
+def _with(followers: int) -> str:
+    return f", with {plural(followers, 'follower')}" if followers else ""
+
+
+def _print_plan(plan: RetryPlan, keep_signals: bool, *, err: bool) -> None:
+    if plan.signals and not keep_signals:
+        echo(f"forgets signals: {', '.join(plan.signals)} (pass --keep-signals if they will not be sent again)", err=err)
+    echo("runs again:", err=err)
+    for name, effect in plan.effects(keep_signals):
+        echo(f"  {name}: {effect}", err=err)
+    echo(f"kept: {plan.kept_names() or 'nothing'}", err=err)

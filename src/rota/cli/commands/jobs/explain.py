@@ -10,7 +10,7 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import COLOURS
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import wrap_text
 from rota.codec.text import clean
 from rota.model import State
@@ -21,7 +21,7 @@ _APP_HINT = "Limits are defined in task code: pass --app to see this task's limi
 
 @click.command(short_help="Explain why a job is not running.")
 @click.argument("id")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def explain(ctx: click.Context, id: str, as_json: bool) -> None:

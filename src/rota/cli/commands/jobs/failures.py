@@ -13,7 +13,7 @@ from rota.admin.search import all_matches
 from rota.cli.commands.jobs.filters import filter_options, given_filters, search_of
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Column, name_column, write_table
 from rota.codec.text import one_line
 from rota.rules.error_groups import public_name
@@ -34,7 +34,7 @@ _MAX_SUMMED = 10
 @click.command(short_help="Count the failed and retrying jobs by error.")
 @filter_options
 @click.option("--all-messages", "every_message", is_flag=True, help="List the rarer messages one by one.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any) -> None:

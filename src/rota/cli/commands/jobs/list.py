@@ -38,16 +38,15 @@ from rota.cli.commands.jobs.explain import explain
 from rota.cli.commands.jobs.failures import failures
 from rota.cli.commands.jobs.filters import filter_options, given_filters, needs_search, resolve_id, search_of
 from rota.cli.commands.jobs.logs import logs
-from rota.cli.commands.jobs.post import post
 from rota.cli.commands.jobs.rehearse import rehearse
-from rota.cli.commands.jobs.signal import signal
+from rota.cli.commands.jobs.signal import post, signal
 from rota.cli.commands.jobs.stack import stack
 from rota.cli.commands.jobs.wait import wait
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app, target_arguments
 from rota.cli.output.console import echo, styled
 from rota.cli.output.csv import write_csv
 from rota.cli.output.humanize import COLOURS, job_timing, short_id
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
@@ -100,7 +99,7 @@ _MAX_READ = 200_000
 @click.option("--next-first", is_flag=True, help="List only scheduled jobs, beginning with the one that runs next.")
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of jobs.")
 @click.option("--before", metavar="ID", help="List jobs older than this one. Pass a page's last id to get the next page.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @click.option("--csv", "as_csv", is_flag=True, help="Print CSV, with secrets redacted.")
 @app_or_url_options
 @click.pass_context
@@ -211,7 +210,7 @@ def _details(row: JobRow) -> str:
 @click.option("--queue", help="Only jobs on this queue.")
 @click.option("--task", help="Only jobs of this task (full name).")
 @click.option("--signal", metavar="NAME", help="Only the signal of this name.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
@@ -258,7 +257,7 @@ def _group_cells(group: WaitGroup, now: Micros) -> dict[str, Cell | str]:
 
 @jobs.command("show", short_help="Show one job in detail.")
 @click.argument("id")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def show(ctx: click.Context, id: str, as_json: bool) -> None:

@@ -17,6 +17,7 @@ from rota._utils.formats import plural
 from rota.app import Rota
 from rota.cli.loader.options import app_options, load_app, require_store
 from rota.cli.output.console import echo, styled
+from rota.cli.output.json import json_option
 from rota.cli.output.progress import progress
 from rota.cli.output.tables import Column, wrap_text, write_table
 from rota.cli.repeats import Repeatable
@@ -45,7 +46,7 @@ _PHRASES = {
 
 @click.command(short_help="Find the waiting jobs that new code would fail.")
 @click.option("--task", "tasks", cls=Repeatable, metavar="NAME", help="Only jobs of this task. Can be repeated.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_options
 @click.pass_context
 def rehearse(ctx: click.Context, tasks: tuple[str, ...], as_json: bool) -> None:

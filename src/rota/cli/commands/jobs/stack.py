@@ -9,14 +9,14 @@ from rota.admin.stacks import fetch_stack
 from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import write_json
+from rota.cli.output.json import json_option, write_json
 from rota.cli.params import duration
 
 
 @click.command(short_help="Show where a running job is.")
 @click.argument("id")
 @click.option("--timeout", type=duration, default="10s", show_default=True, help="How long to wait for the job's worker.")
-@click.option("--json", "as_json", is_flag=True, help="Print JSON.")
+@json_option
 @app_or_url_options
 @click.pass_context
 def stack(ctx: click.Context, id: str, timeout: float, as_json: bool) -> None:
