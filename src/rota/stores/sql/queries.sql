@@ -2,8 +2,8 @@
 --
 -- `:name` is a parameter. `:now` is the store's clock, or the time given instead. `in :names` tests against a list that is
 -- passed as one parameter. An unfinished job is a row of rota_jobs, and is running if it has a worker. A finished job is a row
--- of rota_history. rota_rooms has the limit partitions, rota_places their permits, and rota_tallies (Postgres only) the permits
--- that workers of earlier releases count. At the time `look_at`, a partition is rechecked for held jobs that can be released.
+-- of rota_history. rota_rooms has the limit partitions, and rota_places their permits. At the time `look_at`, a partition is
+-- rechecked for held jobs that can be released.
 --
 -- The queries here whose names begin with `lock_` have no locking clause. SQLite needs none, because a write transaction locks
 -- the whole database. Postgres overrides these queries.

@@ -13,8 +13,7 @@
 -- `rota.model.NEVER`, the due time of a job that waits for something other than time.
 --
 -- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
--- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
--- themselves.
+-- null if the partition holds no jobs. `rota_places` has the stored permits.
 
 -- fragment: each_job
 -- The jobs of a batch, each as a JSON array of its fields.
@@ -739,7 +738,6 @@ look_at is null
          and (select true from rota_jobs
               where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
        limit 1) is null
-  and not exists (select 1 from rota_tallies as t where t.name = r.name and t.key = r.key)
 
 -- fragment: job_size
 -- A job's approximate size in bytes, with its attempts and logs.

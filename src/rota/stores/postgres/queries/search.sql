@@ -23,26 +23,13 @@ where '' || state = 'scheduled'
 group by queue, task
 
 -- name: permit_holders
--- Up to `:limit` running jobs that hold a permit of the partition `:key` of the limit `:name`. There are two kinds of holder:
--- 1. `recorded` has the jobs with a stored permit of the limit, for any key.
--- 2. Some workers of earlier releases store only the number of their permits, and not the jobs. `counted` has each such worker
--- with each of its tasks that has the limit. The worker's jobs of those tasks are taken to be holders, unless they are in
--- `recorded`.
+-- Up to `:limit` running jobs that hold a permit of the partition `:key` of the limit `:name`.
 with recorded as materialized (
-    select p.key, permit.job::uuid as id, permit.claim::integer as claim
+    select permit.job::uuid as id, permit.claim::integer as claim
     from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
-    where p.name = :name
-), counted as materialized (
-    select w.id as worker, declared ->> 0 as task
-    from rota_workers as w cross join lateral jsonb_array_elements(w.limits::jsonb) as declared
-    where declared ->> 1 = :name
-      and (select sum(taken) from rota_tallies where name = :name and key = :key and starts_with(worker, w.id || '/')) > 0
+    where p.name = :name and p.key = :key
 )
-select j.id from recorded as r join rota_jobs as j on j.id = r.id and j.claim = r.claim where r.key = :key and j.worker is not null
-union
-select j.id
-from rota_jobs as j join counted as c on j.worker = c.worker and j.task = c.task
-where exists (select 1 from counted) and not exists (select 1 from recorded as r where r.id = j.id and r.claim = j.claim)
+select distinct j.id from recorded as r join rota_jobs as j on j.id = r.id and j.claim = r.claim where j.worker is not null
 order by 1
 limit :limit
 

@@ -26,8 +26,6 @@ limit :limit
 
 -- name: dump_permits
 -- The stored permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`.
--- The permits that a worker only counts (`rota_tallies`) are not exported. A transfer separates the jobs from their worker,
--- which ends such permits.
 select permit.job, name, key
 from rota_places
 cross join lateral jsonb_each_text(jobs) as permit (job, claim)

@@ -33,31 +33,6 @@ from pg_stat_activity
 where datname = current_database() and usename = session_user and starts_with(query, :mark)
   and backend_xid is not null and wait_event_type = 'Client' and state_change < now() - :timeout::interval
 
--- name: delete_workers
--- Delete each of these workers that has no jobs left, and return the deleted ids. A worker may still have a few jobs, because
--- an open transaction is finishing them. Such a worker stays.
--- The permit counts (`rota_tallies`) are deleted for all the given workers, including those that stay. Each remaining job
--- therefore gets a stored permit (`rota_places`) in every partition in which its worker may have counted it.
-with gone as (
-    delete from rota_workers
-    where id in :workers and id not in (select worker from rota_jobs where worker in :workers)
-    returning id
-), uncounted as (
-    delete from rota_tallies
-    using unnest(:workers) as w (id)
-    where starts_with(worker, w.id || '/')
-    returning name, key, w.id as worker, taken
-), recorded as (
-    insert into rota_places (name, key, taken, jobs)
-    select u.name, u.key, count(*), jsonb_object_agg(j.id, j.claim)
-    from uncounted as u
-    join rota_jobs as j on j.worker = u.worker
-    where u.taken > 0
-      and not exists (select 1 from rota_places as p where p.name = u.name and p.key = u.key and p.jobs ? j.id::text)
-    group by u.name, u.key
-)
-select id from gone
-
 -- name: lock_worker
 -- Keep a worker from claiming until the transaction ends.
 select 1 from rota_workers where id = :worker for update

@@ -23,15 +23,6 @@ if new then
   if quiet then call('HSET', QUIET_WORKERS, worker, 1) end
   if queue_slots then call('HSET', WORKER_QUEUE_SLOTS, worker, pack(queue_slots)) end
   if supervisor then call('HSET', WORKER_SUPERVISORS, worker, pack(supervisor)) end
-  -- Older processes do not know these hashes, and leave a worker's entries behind when they delete it. Remove such entries.
-  for _, key in ipairs({
-    WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS, WORKER_TASK_VERSIONS, WORKER_FAULTS, WORKER_RETENTIONS,
-    WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS, WORKER_QUEUE_SLOTS, WORKER_SUPERVISORS,
-  }) do
-    for _, other in ipairs(call('HKEYS', key)) do
-      if call('HEXISTS', WORKERS, other) == 0 then call('HDEL', key, other) end
-    end
-  end
   call('ZADD', LEASES, now + lease, worker)
   call('SREM', IMPORTED_WORKERS, worker)
   Partitions.recheck_all() -- the new worker may declare different sizes for its limits

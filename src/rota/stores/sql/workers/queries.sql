@@ -77,7 +77,8 @@ select id, claim, cancelling from rota_jobs where id in :ids and worker = :worke
 select 1 from rota_workers where id = :worker
 
 -- name: delete_workers
--- Delete those of these workers that have no jobs left, and return their ids.
+-- Delete those of these workers that have no jobs left, and return their ids. A worker may still have a few jobs, because
+-- an open transaction is finishing them.
 delete from rota_workers
 where id in :workers and id not in (select worker from rota_jobs where worker in :workers)
 returning id

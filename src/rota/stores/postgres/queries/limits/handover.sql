@@ -1,8 +1,7 @@
 -- Postgres's queries for passing on permits and reserving start times.
 --
 -- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
--- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
--- themselves.
+-- null if the partition holds no jobs. `rota_places` has the stored permits.
 --
 -- `look_at + 0` keeps the planner from choosing the index on that column. `offset 0` keeps the planner from flattening a
 -- subquery into a join. `not array[queue, {all_queues}] && {skipped_queues}` means that neither this queue nor all queues are
@@ -36,8 +35,7 @@ with recursive freed as materialized (
            coalesce(substring({key_size} from '^[0-9]+$')::bigint,
                     (select case when size ~ '^[0-9]+$' then size::bigint end from rota_limits where name = r.name),
                     {freed_partition.declared_size})
-           - coalesce(p.running, 0)
-           - (select coalesce(sum(taken), 0) from rota_tallies where name = r.name and key = r.key) as free
+           - coalesce(p.running, 0) as free
     from jsonb_array_elements(:partitions) as o (part)
     cross join lateral (
         select name, key, coalesce(closed_until > :now, false) as closed

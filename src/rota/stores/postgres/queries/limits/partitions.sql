@@ -1,8 +1,7 @@
 -- Postgres's queries for limits and their partitions.
 --
 -- `rota_rooms` has one row for each partition, which is one key of a limit. Its `look_at` is the time of the next recheck, or
--- null if the partition holds no jobs. `rota_places` has the stored permits, and `rota_tallies` the permits that workers count
--- themselves.
+-- null if the partition holds no jobs. `rota_places` has the stored permits.
 --
 -- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
 -- index lookup per row; it is null if there is no match. `not array[queue, {all_queues}] && {skipped_queues}` means that
@@ -68,7 +67,7 @@ o.part ->> 1
 -- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
 -- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
-       p.taken + t.taken, c.running + t.taken, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
+       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
 from jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
     select name, key, started_at, closed_until, opens_at, look_at, used, wanted
@@ -76,13 +75,8 @@ cross join lateral (
     where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
 ) as r
--- `p` has the stored permits, `t` those that workers count themselves, and `c` the stored ones whose jobs still run.
+-- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
-cross join lateral (
-    select coalesce(sum(taken), 0) as taken
-    from rota_tallies
-    where name = {asked_partition.name} and key = {asked_partition.key}
-) as t
 cross join lateral (
     select sum(recorded.running)::bigint as running,
            json_agg(recorded.id) filter (where recorded.running = 0 and not newest)::text as stale_ids,
@@ -91,7 +85,7 @@ cross join lateral (
         select id, adopted, newest,
                (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
         from {permit_rows}
-        where p.taken + t.taken > {asked_partition.threshold}
+        where p.taken > {asked_partition.threshold}
         offset 0
     ) as recorded
 ) as c
@@ -108,15 +102,8 @@ where jobs ? :job_id::text
   and exists (select 1 from rota_jobs where id = :job_id and claim = :number and worker = :worker)
 
 -- name: partitions_of_jobs
--- The partitions in which these jobs may have permits, stored or counted by a worker. This scans all permit rows, but they are
--- few and it runs rarely.
-select name, key
-from rota_places
-where jobs ?| :ids::text[]
-union
-select name, key
-from rota_tallies
-where taken > 0
+-- The partitions in which these jobs may have permits. This scans all permit rows, but they are few and it runs rarely.
+select distinct name, key from rota_places where jobs ?| :ids::text[]
 
 -- name: insert_permits
 -- Store the permits that jobs take: [name, key, count, claim by id]. An earlier query must have locked their partitions.
@@ -238,8 +225,7 @@ select * from (
            (select count(({permit_job}))
             from rota_places as p
             cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
-            where p.name = r.name and p.key = r.key)
-         + (select coalesce(sum(taken), 0) from rota_tallies as t where t.name = r.name and t.key = r.key) as running,
+            where p.name = r.name and p.key = r.key) as running,
            (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
            started_at, closed_until, used, wanted
     from rota_rooms as r
