@@ -74,6 +74,7 @@ static: $(WITH_STATIC) ## check format, types and layers
 	$(BIN)/lint-imports --no-logo --no-cache
 
 docs: $(WITH_DOCS) $(MERMAID) ## build the documentation site into site/; a broken link fails the build
+	$(BIN)/python docs/build_reference.py
 	$(BIN)/zensical build --strict --clean
 
 lock: ## update constraints.txt after a change of dependencies; `make lock UPGRADE=1` takes the newest versions

@@ -1,4 +1,4 @@
-"""Regenerate the state diagram and the tables of transitions and retry delays in the documentation.
+"""Regenerate the state diagram and the table of retry delays in the documentation.
 
     python docs/build_tables.py
 
@@ -55,20 +55,6 @@ def states() -> str:
     return "\n".join(["```mermaid", "stateDiagram-v2", *begins, *lines, *ends, "```", ""])
 
 
-def transitions() -> str:
-    """Return a table with a row for each transition and a column for each starting state."""
-    rows = ["| | " + " | ".join(State) + " |", "|---" * (len(State) + 1) + "|"]
-    for transition, table in TRANSITIONS.items():
-        rows.append(f"| `{transition.value}` | " + " | ".join(_cell(table.get(state)) for state in State) + " |")
-    return "\n".join(rows) + "\n"
-
-
-def _cell(after: frozenset[State] | None) -> str:
-    if after is None:
-        return ""
-    return ", ".join(state.value for state in State if state in after) or "gone"
-
-
 def waits() -> str:
     """Return a table with each policy's delays after the first failed attempts."""
     attempts = (1, 2, 3, 4, 5, 6, 10)
@@ -80,7 +66,7 @@ def waits() -> str:
     return "\n".join(rows) + "\n"
 
 
-BLOCKS = {"states": states, "transitions": transitions, "waits": waits}
+BLOCKS = {"states": states, "waits": waits}
 """The generator of each block, by marker name."""
 
 

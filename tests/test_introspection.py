@@ -14,7 +14,7 @@ HARMLESS = {"_utils/exceptions.py"}
 
 
 def test_the_list_is_complete() -> None:
-    listed = set(re.findall(r"`([\w/]+\.py)`", (ROOT / "docs/internals/design.md").read_text("utf-8")))
+    listed = set(re.findall(r"`([\w/]+\.py)`", (ROOT / "ARCHITECTURE.md").read_text("utf-8")))
     package = ROOT / "src" / "rota"
     found = {file.relative_to(package).as_posix() for file in package.rglob("*.py") if INSPECTS.search(file.read_text("utf-8"))}
     assert "_introspection/awaited.py" in found

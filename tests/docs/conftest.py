@@ -35,6 +35,7 @@ def _build(work: Path) -> Path:
     # `make docs` downloads Mermaid. No test draws a diagram, so an empty file is enough.
     (project / "docs" / "assets").mkdir(exist_ok=True)
     (project / "docs" / "assets" / "mermaid.min.js").write_text("")
+    subprocess.run([sys.executable, "docs/build_reference.py"], cwd=project, check=True)
     subprocess.run([sys.executable, "-m", "zensical", "build"], cwd=project, check=True)
     return project / "site"
 

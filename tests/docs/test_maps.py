@@ -8,22 +8,12 @@ from pathlib import Path
 
 ROOT = Path(__file__).parents[2]
 SOURCE = ROOT / "src" / "rota"
-INTERNALS = ROOT / "docs" / "internals"
 CONTRIBUTING = ROOT / "CONTRIBUTING.md"
 PATH = r"\w[\w/*]*(?:\.py|/)"
 
 
 def exists(folder: Path, name: str) -> bool:
     return any(folder.glob(name)) or (folder / f"{name}.py").exists()
-
-
-def names_in_table(page: str, heading: str) -> list[str]:
-    """Return the names in the table column that has this heading."""
-    blocks = (INTERNALS / page).read_text("utf-8").split("\n\n")
-    [table] = [block for block in blocks if f"| {heading} |" in block]
-    header, *rows = (line.split("|") for line in table.splitlines())
-    column = header.index(f" {heading} ")
-    return [name for row in rows for name in re.findall(r"`(.+?)`", row[column])]
 
 
 def names_in_layout() -> Iterator[tuple[Path, str]]:
@@ -34,22 +24,14 @@ def names_in_layout() -> Iterator[tuple[Path, str]]:
             yield SOURCE / package, f"**/{name}"
 
 
-def test_each_module_of_a_table_or_the_layout_is_in_its_folder() -> None:
-    named = list(names_in_layout())
-    for page, heading, folder in [
-        ("architecture.md", "Package", SOURCE),
-        ("architecture.md", "Package in `stores/`", SOURCE / "stores"),
-        ("architecture-worker.md", "Module", SOURCE / "worker"),
-        ("architecture-worker.md", "Part of `dispatch/`", SOURCE / "worker" / "dispatch"),
-    ]:
-        named += [(folder, name) for name in names_in_table(page, heading)]
-    assert [name for folder, name in named if not exists(folder, name)] == []
+def test_each_module_of_the_layout_is_in_its_folder() -> None:
+    assert [name for folder, name in names_in_layout() if not exists(folder, name)] == []
 
 
 def test_each_path_in_the_text_is_part_of_a_real_path() -> None:
     files = [file for folder in ("src", "tests") for file in (ROOT / folder).rglob("*.py")]
     files += ROOT.glob("*.py")
     paths = "\n".join(f"/{file.relative_to(ROOT).as_posix()}" for file in files)
-    text = "\n".join(page.read_text("utf-8") for page in (CONTRIBUTING, *INTERNALS.glob("*.md")))
+    text = "\n".join(page.read_text("utf-8") for page in (CONTRIBUTING, ROOT / "ARCHITECTURE.md"))
     named = set(re.findall(f"`({PATH})`", text)) - {"dist/"}
     assert {name for name in named if f"/{name}" not in paths} == set()

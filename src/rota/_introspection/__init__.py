@@ -1,1 +1,1 @@
-"""Code that reads or changes other people's code, frames and objects. `docs/internals/design.md` lists it, and it is closed."""
+"""Code that reads or changes other people's code, frames and objects. `ARCHITECTURE.md` lists it, and it is closed."""
