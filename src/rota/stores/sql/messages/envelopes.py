@@ -34,8 +34,10 @@ from rota.model.lasting_keys import NO_TASK, KeyName
 from rota.model.workflows import Delivery, Message, Posted
 from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Row, Steps
+from rota.stores.base.gates import ENVELOPES
 from rota.stores.shared.unread import Undelivered, log_undelivered
 from rota.stores.sql.database import Database, Run, run_steps
+from rota.stores.sql.gate import require_steps
 from rota.stores.sql.insert import insert_steps
 from rota.stores.sql.keys import lasting
 from rota.stores.sql.messages.inbox import append_steps
@@ -83,6 +85,7 @@ def post_steps(envelope: Envelope, max_size: int, id_for: Micros, now: Micros | 
     """Yield the queries of `ExtendedStore.post_to_key`. `may_lock` is as in `rota.stores.sql.messages.inbox.post_steps`."""
     new = envelope.job
     id_key = envelope.id_key
+    yield from require_steps(ENVELOPES)
     yield from _lock_steps((new.task, new.key or ""))
     if id_key is not None:
         id_holders = yield from lasting.reserve_steps({(NO_TASK, id_key): new}, now)
