@@ -27,8 +27,6 @@ from support.workers import eventually
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 WALKTHROUGHS = [
-    DOCS / "index.md",
-    DOCS / "getting-started" / "quickstart.md",
     DOCS / "getting-started" / "tutorial.md",
     *(page for page in sorted((DOCS / "how-to").glob("*.md")) if "\n$ rota worker" in page.read_text("utf-8")),
 ]

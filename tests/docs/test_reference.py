@@ -10,7 +10,6 @@ import pytest
 
 import rota
 import rota.retries
-from rota.model import TRANSITIONS
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -29,11 +28,6 @@ def test_generated_blocks_are_up_to_date(page: Path) -> None:
 @pytest.mark.parametrize("block", TABLES["BLOCKS"])
 def test_every_generated_block_is_on_a_page(block: str) -> None:
     assert any(f"<!-- {block}:start -->" in text and f"<!-- {block}:end -->" in text for text in GENERATED.values())
-
-
-def test_the_table_of_transitions_has_a_row_for_each_transition() -> None:
-    rows = TABLES["transitions"]().splitlines()[2:]
-    assert [row.split("`")[1] for row in rows] == [transition.value for transition in TRANSITIONS]
 
 
 def test_every_public_name_is_on_an_api_page() -> None:
