@@ -63,10 +63,22 @@ from {each_job}
 -- What is stored of a new job that has no key and does not expire.
 id, task, queue, args, priority, due, state, max_attempts, key_waiting, created_at, context
 
+-- fragment: given_delay
+-- The time from now until `given_due`.
+coalesce(:run_at - :now, :delay)
+
+-- fragment: given_state
+-- The state of a new job with the parameters `:run_at` and `:delay`.
+case when {given_delay} > 0 then 'scheduled' else 'queued' end
+
+-- fragment: given_due
+-- The due time that the parameters `:run_at` and `:delay` stand for.
+coalesce(:run_at, :now + :delay)
+
 -- fragment: insert_one
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context)
-select :job_id, :task, :queue, :args, :priority, coalesce(:run_at, :now + :delay),
-       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key, :key_waiting, :now,
+select :job_id, :task, :queue, :args, :priority, {given_due},
+       {given_state}, :max_attempts, :key, :key_waiting, :now,
        :context
 where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing

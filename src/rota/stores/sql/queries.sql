@@ -42,9 +42,13 @@ where version = (select max(version) from rota_migrations)
 -- Record that a migration has run.
 insert into rota_migrations (version, name, applied_at) values (:number, :name, :now)
 
+-- fragment: task_columns
+-- The columns of a task's declaration.
+name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults
+
 -- name: declare
 -- Store a task's defaults. Writes nothing if they are unchanged.
-insert into rota_tasks (name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults)
+insert into rota_tasks ({task_columns})
 values (:name, :queue, :priority, :max_attempts, :expires, :at_most_once, :retention, :call_defaults)
 on conflict (name) do update
 set queue = excluded.queue, priority = excluded.priority, max_attempts = excluded.max_attempts, expires = excluded.expires,
@@ -59,7 +63,7 @@ where rota_tasks.queue <> excluded.queue
 
 -- name: declared
 -- A task's defaults.
-select name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults from rota_tasks where name = :name
+select {task_columns} from rota_tasks where name = :name
 
 -- name: lock_own_jobs
 -- Those of these jobs that belong to a worker, locked until the transaction ends.
@@ -150,7 +154,7 @@ select {attempt_columns}, (select count(*) from rota_attempts where job in :ids)
 from rota_attempts where job in :ids order by claim desc limit :limit
 
 -- fragment: job_filter
-(:before is null or id < :before) and (:queue is null or queue = :queue) and (:task is null or task = :task)
+(:before is null or id < :before) and {matches_queue_and_task}
 and (:worker is null or worker = :worker)
 
 -- name: lock_unfinished
@@ -253,7 +257,7 @@ where id in :ids
 
 -- name: declarations
 -- The defaults of every task.
-select name, queue, priority, max_attempts, expires, at_most_once, retention, call_defaults from rota_tasks order by name
+select {task_columns} from rota_tasks order by name
 
 -- fragment: count_differences
 -- The number of finished jobs minus their counters, by queue, task and state, where the two differ.

@@ -27,7 +27,7 @@ octet_length(result)
 --
 -- The names of signals end in `:signal`. Link 0 of such a name is the wait, and link 1 is the signal. `(select true ...) is
 -- null` is like `not exists`.
-select case when not exists (select 1 from rota_links where job = :job_id and name = :name) then (
+select case when not exists (select 1 from rota_links where {is_named_link}) then (
     select coalesce(sum({result_bytes}), 0)
     from rota_links as l
     where job = :job_id and n = 1 and name like '%' || :signal

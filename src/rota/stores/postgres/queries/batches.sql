@@ -25,7 +25,7 @@ returning case
     when state = 'scheduled' and (
         select true
         from rota_jobs as earlier
-        where {in_group} and due > (select :now) + :span and due <= (select coalesce(:run_at, :now + :delay))
+        where {in_group} and due > (select :now) + :span and due <= (select {given_due})
           and state || '' = 'scheduled'
         order by due, id
         limit 1

@@ -94,7 +94,7 @@ ctid::text, job, name, n, parent, is_strict, output, stage, outcome, reason
 -- The links that `promote` has to settle, each with its row's address, except those that are being settled.
 select {pending_link_columns}
 from rota_links
-where stage in ('new', 'ended', 'abandoned') and {link_is_unshielded}
+where {link_is_pending} and {link_is_unshielded}
 order by job
 limit :limit
 for update skip locked
@@ -111,7 +111,7 @@ select id, false, false from rota_jobs where id in :ids and id not in (select id
 
 -- name: lock_claim
 -- Whether this claim is current. The job is locked until the transaction ends.
-select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number for no key update
+select 1 from rota_jobs where id in :ids and {is_own_claim} for no key update
 
 -- name: set_stage
 -- Set the stage of the links at these addresses.
@@ -149,15 +149,15 @@ select sequence, id, ticket from rota_history where {is_halted} and sequence in 
 -- name: set_tickets
 -- Set the sequence and ticket of these jobs. `entries` has [sequence, ticket] by job id.
 update rota_jobs
-set sequence = (:entries -> (id::text)) ->> 0, ticket = ((:entries -> (id::text)) ->> 1)::bigint
+set sequence = {entry_of_job} ->> 0, ticket = ({entry_of_job} ->> 1)::bigint
 where id in :ids
 
 -- name: keep_dropped_outcomes
 -- Keep the outcomes of the jobs with followers that `drop` is about to delete. The entries are those of `end_dropped_links`.
 insert into rota_links ({kept_outcome_columns})
 select {constant_values},
-       id, id || ' ' || task, coalesce((:entries -> (id::text)) ->> {end.state}, 'succeeded'),
-       (:entries -> (id::text)) ->> {end.reason}, (:entries -> (id::text)) ->> {end.result}
+       id, id || ' ' || task, coalesce({entry_of_job} ->> {end.state}, 'succeeded'),
+       {entry_of_job} ->> {end.reason}, {entry_of_job} ->> {end.result}
 from rota_jobs as j
 where id = any(array(select parent from rota_links where parent in :ids and n > 0))
   and worker = :worker and claim = ({end_of_job} ->> {end.claim})::integer

@@ -1,6 +1,10 @@
 -- The queries of `HistoryStore`. A range is [series, first, last], and an entry is [series, position, data].
 -- `offset 0` keeps a lateral subquery from being flattened, so that each range is one index scan.
 
+-- fragment: in_wanted_range
+-- Whether a row is in the range `wanted`, which is [series, first, last].
+series = wanted ->> 0 and position between (wanted ->> 1)::bigint and (wanted ->> 2)::bigint
+
 -- name: read_history
 -- The rows in these ranges, and one row without a series that has the current time.
 select null, :now, null
@@ -9,7 +13,7 @@ select found.*
 from jsonb_array_elements(:ranges) as wanted, lateral (
     select series, position, data
     from rota_metrics
-    where series = wanted ->> 0 and position between (wanted ->> 1)::bigint and (wanted ->> 2)::bigint
+    where {in_wanted_range}
     offset 0
 ) as found
 
@@ -37,7 +41,7 @@ where ctid = any(array(
     from jsonb_array_elements(:ranges) as wanted, lateral (
         select ctid
         from rota_metrics
-        where series = wanted ->> 0 and position between (wanted ->> 1)::bigint and (wanted ->> 2)::bigint
+        where {in_wanted_range}
         offset 0
     ) as found
 ))

@@ -35,10 +35,10 @@ select (select count(*) from arrived),
 
 -- fragment: alike_due
 -- The due time of all jobs of `insert_alike`.
-(select coalesce(:run_at, :now + :delay))
+(select {given_due})
 
 -- fragment: alike_state
-(select case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end)
+(select {given_state})
 
 -- name: insert_alike
 -- Like `insert`, for jobs without a key that differ only in their arguments, which are given by id.
@@ -164,13 +164,13 @@ select set_config('synchronous_commit', 'off', true), set_config('idle_in_transa
 -- True if jobs wait in the queues of the worker `w`, and otherwise null. A worker with null `queues` is tested against all
 -- queues. Each `order by` matches the index of queued jobs.
 case when w.queues is null
-     then (select true from rota_jobs where state = 'queued' and worker is null order by queue limit 1)
+     then (select true from rota_jobs where {is_ready} order by queue limit 1)
      else (select true
            from jsonb_array_elements_text(w.queues::jsonb) as q (name)
            cross join lateral (
                select 1
                from rota_jobs
-               where queue = q.name and state = 'queued' and worker is null
+               where queue = q.name and {is_ready}
                order by priority desc, due, id
                limit 1
            ) as first
@@ -183,7 +183,7 @@ chr(31) || 'all queues'
 
 -- fragment: skipped_queues
 -- An array of the names of the pauses that are in force, if the request skips paused queues.
-array(select name from rota_queues where :skip_paused and (paused_until is null or paused_until > :now))
+array(select name from rota_queues where :skip_paused and {pause_is_active})
 
 -- fragment: ids_within_max_bytes
 -- The ids of `listed`, which is in claim order, up to and including the job with which the total `size` reaches `max_bytes`.
@@ -232,7 +232,7 @@ where id = any(array(
             select * from (
                 select id, priority, due, octet_length(args) as size
                 from rota_jobs
-                where queue = q.queue and state = 'queued' and worker is null and priority > q.priority
+                where queue = q.queue and {is_ready} and priority > q.priority
                 order by priority desc, due, id
                 limit :limit
                 for update skip locked
@@ -241,7 +241,7 @@ where id = any(array(
             select * from (
                 select id, priority, due, octet_length(args) as size
                 from rota_jobs
-                where queue = q.queue and state = 'queued' and worker is null and priority = q.priority
+                where queue = q.queue and {is_ready} and priority = q.priority
                   and (due, id) > (q.due, q.id)
                 order by due, id
                 limit :limit
@@ -251,7 +251,7 @@ where id = any(array(
             select * from (
                 select id, priority, due, octet_length(args) as size
                 from rota_jobs
-                where queue = q.queue and state = 'queued' and worker is null and priority < q.priority
+                where queue = q.queue and {is_ready} and priority < q.priority
                 order by priority desc, due, id
                 limit :limit
                 for update skip locked
@@ -289,7 +289,7 @@ id in :ids and worker = :worker and claim = ({end_of_job} ->> {end.claim})::inte
 
 -- name: succeed
 -- Move succeeded jobs to `rota_history`, if their claim is current.
-with done as (delete from rota_jobs where {current_claims} returning *, :ends -> (id::text) as entry)
+with done as (delete from rota_jobs where {current_claims} returning *, {end_of_job} as entry)
 insert into rota_history ({history_columns})
 select {copied_values},
        'succeeded', due, (select :now), (entry ->> {end.took})::bigint, entry ->> {end.result}, entry ->> {end.reason}
@@ -311,17 +311,21 @@ with done as (
 )
 select id from done
 
+-- fragment: ended_attempt_values
+-- The outcome, duration, error and cause of an attempt, from its `End` in `entry`.
+entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
+entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
+
 -- name: fail
 -- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current.
 -- An `End` with `only_halting` applies only to a job that has `halt` set.
 with done as (
     delete from rota_jobs
     where {current_claims} and (halt or {end_of_job} ->> {end.only_halting} is null)
-    returning *, :ends -> (id::text) as entry
+    returning *, {end_of_job} as entry
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
-    select id, claim, claim - excused, worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
-           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
+    select id, claim, claim - excused, worker, :now, {ended_attempt_values}
     from done
 )
 insert into rota_history ({history_columns})
@@ -349,7 +353,7 @@ returning id
 -- 4. The old due time, if the `End` has no `wait`.
 -- The records of snoozes and releases before a job's last 100 runs are deleted.
 with owned as materialized (
-    select id, claim, excused, cancelling, :ends -> (id::text) as entry
+    select id, claim, excused, cancelling, {end_of_job} as entry
     from rota_jobs
     where {current_claims}
     for update
@@ -384,8 +388,7 @@ with owned as materialized (
     from cancelled as j
 ), recorded as (
     insert into rota_attempts (job, {attempt_columns})
-    select id, claim, claim - excused, :worker, :now, entry ->> {end.outcome}, (entry ->> {end.took})::bigint,
-           entry ->> {end.error_type}, entry ->> {end.message}, entry ->> {end.trace}, entry ->> {end.cause}
+    select id, claim, claim - excused, :worker, :now, {ended_attempt_values}
     from owned
 ), forgotten as (
     delete from rota_attempts as a
@@ -602,7 +605,7 @@ look_at <= :now
       or (
           select true
           from rota_jobs
-          where state = 'held' and held_limit = r.name and held_key = r.key
+          where {is_held_by_r}
             and task = any({tasks_of_worker})
           limit 1
       )
@@ -689,22 +692,30 @@ task <> all(array(select jsonb_array_elements_text((:skip)::jsonb)))
 -- The first `many` held jobs of the partition and queue `hop`.
 select id
 from rota_jobs
-where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_known_task}
+where {is_held_by_hop} and queue = hop.queue and {is_known_task}
 order by priority desc, due, id
 limit :many
+
+-- fragment: given_partitions
+-- The name and key of each of `:partitions`.
+select part ->> 0 as name, part ->> 1 as key from jsonb_array_elements(:partitions) as part
+
+-- fragment: is_held_by_p
+-- Whether the partition `p` holds a job.
+state = 'held' and held_limit = p.name and held_key = p.key
 
 -- fragment: held_queues
 -- Defines `hop`: the queues in which these partitions hold jobs, found with a skip scan of the index.
 with recursive hop (name, key, queue) as (
     select name, key,
-           (select queue from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key order by queue limit 1)
-    from (select part ->> 0 as name, part ->> 1 as key from jsonb_array_elements(:partitions) as part) as p
+           (select queue from rota_jobs where {is_held_by_p} order by queue limit 1)
+    from ({given_partitions}) as p
     where {is_unsurveyed}
     union all
     select name, key,
            (select queue
             from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue
+            where {is_held_by_hop} and queue > hop.queue
             order by queue
             limit 1)
     from hop
@@ -726,29 +737,34 @@ cross join lateral (
     select * from ({first_held} for no key update skip locked) as joined_too
 ) as first
 
+-- fragment: each_permit
+-- Each `permit` of each permit row `p`.
+rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+
 -- fragment: partition_is_idle
 -- Whether the partition `r` has no held jobs, no state to keep, no cooldown and no permit in use.
 look_at is null
   and coalesce(keep_until, 0) < :now
   and coalesce(closed_until, 0) < :now
   and (select true
-       from rota_places as p
-       cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+       from {each_permit}
        where p.name = r.name and p.key = r.key
          and (select true from rota_jobs
               where id = permit.job::uuid and claim = permit.claim::integer and worker is not null)
        limit 1) is null
 
--- fragment: job_size
--- A job's approximate size in bytes, with its attempts and logs.
--- 500 and 200 are allowances for the other columns of a job and of an attempt.
-500 + octet_length(args) + coalesce(octet_length(progress), 0) + coalesce(octet_length(context), 0) + coalesce((
-    select sum(200 + coalesce(octet_length(error_message), 0) + coalesce(octet_length(error_trace), 0))
-    from rota_attempts
-    where job = id
-), 0)::bigint
-+ coalesce((select sum(octet_length(data)) from rota_logs where job = id), 0)::bigint
-
 -- fragment: held_by
 -- The limit and key of the partition that holds an imported job.
 {row.held_by}::jsonb ->> 0, {row.held_by}::jsonb ->> 1
+
+-- fragment: entry_of_job
+-- A job's entry in `:entries`, which is a JSON object by job id.
+(:entries -> (id::text))
+
+-- fragment: permits_in_use
+-- How many jobs of a permit row still run.
+(select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim))
+
+-- fragment: queue_is_open
+-- Whether the request may claim from the queue `q`, which a pause of that queue or of all queues can prevent.
+not array[q.name, {all_queues}] && {skipped_queues}

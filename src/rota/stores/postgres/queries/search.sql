@@ -26,28 +26,12 @@ group by queue, task
 -- Up to `:limit` running jobs that hold a permit of the partition `:key` of the limit `:name`.
 with recorded as materialized (
     select permit.job::uuid as id, permit.claim::integer as claim
-    from rota_places as p cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
+    from {each_permit}
     where p.name = :name and p.key = :key
 )
 select distinct j.id from recorded as r join rota_jobs as j on j.id = r.id and j.claim = r.claim where j.worker is not null
 order by 1
 limit :limit
-
--- name: throughput
--- How many jobs finished in the last `span`, by queue, worker and final state. Further rows, with a null worker and state, have
--- the number of jobs that were enqueued in that time, by queue.
-select queue, worker, state, count(*)
-from rota_history
-where state = any(array['succeeded', 'failed', 'cancelled']) and finished_at > :now - :span
-group by 1, 2, 3
-union all
-select queue, null, null, count(*)
-from (
-    select queue from rota_jobs where {is_recent}
-    union all
-    select queue from rota_history where {is_recent}
-) as new
-group by 1
 
 -- name: begin_recount
 -- Allow one recount at a time. Workers need not wait for a recount: it compares the finished jobs with their counters in one
@@ -103,7 +87,7 @@ limit :limit
 -- Whether a job belongs to `:owner`, matches the filter, and has an id below `:before`. The last line means "the same owner and
 -- a lower id". It is written as a range, because with an equality the planner could walk the primary key instead of an owner
 -- index.
-strpos(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+strpos(context, '"rota.user"') > 0 and {matches_queue_and_task}
 and {owner} >= left(:owner, 200) and ({owner}, id) < (left(:owner, 200), :before)
 
 -- fragment: owned_order

@@ -11,11 +11,15 @@
 -- link changes the job that owns the link.
 (select {is_shielded} from rota_jobs where id = case stage when 'new' then parent when 'ended' then job end) is not true
 
+-- fragment: is_listed_claim
+-- Whether this worker still has a job, under the claim that `:entries` gives for it.
+id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
+
 -- name: shield_jobs
 -- Raise or lower the shields of running jobs, and return the ids of the jobs that were skipped because they are locked.
 -- `entries` has the claim by job id. With `has_steps`, the query also does the work of `mark_steps`.
 with owned as materialized (
-    select id from rota_jobs where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
+    select id from rota_jobs where {is_listed_claim}
 ), changed as (
     update rota_jobs
     set shielded_claim = case when :shielded then claim end,
@@ -24,7 +28,7 @@ with owned as materialized (
     where id = any(array(
         select id
         from rota_jobs
-        where id in :ids and worker = :worker and claim = (:entries ->> (id::text))::integer
+        where {is_listed_claim}
         for no key update skip locked
     ))
     returning id

@@ -12,18 +12,6 @@ select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint,
             else host(inet_server_addr()) || ':' || inet_server_port() end,
        to_char(pg_postmaster_start_time() at time zone 'UTC', 'YYYY-MM-DD HH24:MI:SS UTC')
 
--- name: dump_ids
--- The next job ids, with each job's approximate size in bytes.
-select id, weight from (
-    select * from (select id, {job_size} as weight from rota_jobs where id > :after::uuid order by id limit :limit) as live
-    union all
-    select * from (
-        select id, {job_size} + coalesce(octet_length(result), 0) from rota_history where id > :after::uuid order by id limit :limit
-    ) as finished
-) as either
-order by id
-limit :limit
-
 -- name: dump_permits
 -- The stored permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`.
 select permit.job, name, key
@@ -81,3 +69,11 @@ select set_config('rota.lifted', 'on', true)
 -- name: lock_jobs
 -- Keep the transfer lock from being released or changed until the transaction ends. Both need a conflicting lock on this table.
 lock table rota_jobs in row exclusive mode
+
+-- fragment: length
+-- The function that measures a text for `job_size`.
+octet_length
+
+-- fragment: after_id
+-- The id after which `dump_ids` continues.
+:after::uuid

@@ -2,10 +2,10 @@
 
 -- fragment: start_entry.claim
 -- The fields of a job's entry in `record_starts`.
-((:entries -> (id::text)) ->> 0)::integer
+({entry_of_job} ->> 0)::integer
 
 -- fragment: start_entry.at_most_once
-((:entries -> (id::text)) ->> 1)::boolean
+({entry_of_job} ->> 1)::boolean
 
 -- name: record_starts
 -- Record the starts of running jobs, if their claim is current. `entries` has [claim, at most once] by job id.

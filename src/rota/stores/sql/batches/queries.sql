@@ -43,7 +43,7 @@ coalesce(case when claim = 0 and {is_batch_item} then {stored_wait} end, 0)
 -- fragment: edited_due
 -- The due time that an edit sets, or null if the edit sets no time. If the time is in the future and the job is an item, the
 -- item's wait is added.
-coalesce(:run_at, :now + :delay) + case when coalesce(:run_at - :now, :delay) > 0 then {item_wait} else 0 end
+{given_due} + case when {given_delay} > 0 then {item_wait} else 0 end
 
 -- fragment: may_join
 -- Whether a call may take this item now, assuming that the item's wait is the group's `:wait`. A scheduled item that has been
@@ -59,8 +59,8 @@ and (state <> 'scheduled' or claim = 0 or due <= (select :now) or {in_slack})
 -- backlog of new items.
 {may_join} and {own_time_has_come} and due <= :until and queue = :queue and claim - excused = :number
   and coalesce(spared, 0) = :spared
-  and exists (select 1 from rota_workers where id = :worker)
-  and not exists (select 1 from rota_queues where name in :names and (paused_until is null or paused_until > :now))
+  and {worker_is_registered}
+  and not exists (select 1 from rota_queues where name in :names and {pause_is_active})
 
 -- fragment: set_item_claimed
 {set_claimed}, state = 'queued', due = case when due > :now then :now else due end, held_limit = null, held_key = null,
@@ -92,11 +92,11 @@ and state = 'scheduled' and claim = 0 and {own_time_has_come} and (select {batch
 -- Like `insert_one`. If `:many` other items wait, the new item completes a batch (`fills`), and is queued at once to lead the
 -- call. Only an item that is due within the group's wait can do that.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context, leads)
-select :job_id, :task, :queue, :args, :priority, case when fills then :now else coalesce(:run_at, :now + :delay) end,
-       case when fills or coalesce(:run_at - :now, :delay) <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,
+select :job_id, :task, :queue, :args, :priority, case when fills then :now else {given_due} end,
+       case when fills or {given_delay} <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,
        :key_waiting, :now, :context, nullif(fills, false)
 from (
-    select case when coalesce(:run_at - :now, :delay) between 1 and :wait then {batch_is_full} else false end as fills limit 1
+    select case when {given_delay} between 1 and :wait then {batch_is_full} else false end as fills limit 1
 ) as batch
 where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing

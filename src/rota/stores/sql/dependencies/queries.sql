@@ -53,7 +53,7 @@
 {any_pending_link}
 
 -- fragment: any_pending_link
-select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1
+select 1 from rota_links where {link_is_pending} order by job limit 1
 
 -- fragment: link_columns
 job, name, n, parent, is_strict, output, stage, outcome, {result}, reason, arrival
@@ -65,7 +65,7 @@ limit :limit
 
 -- name: named_links
 -- A page of a job's links with one name.
-select {link_columns} from rota_links where job = :job_id and name = :name and n > :number order by job, name, n
+select {link_columns} from rota_links where {is_named_link} and n > :number order by job, name, n
 limit :limit
 
 -- name: steps
@@ -80,12 +80,16 @@ from rota_links as l
 where job in :ids
 order by job, coalesce((select position from rota_links where job = l.job and name = l.name and n = 0), 0), name, n
 
+-- fragment: is_kept_outcome_of_parent
+-- Whether a row is the kept outcome of the parent of the link `l`.
+parent = l.parent and job = {no_job}
+
 -- name: link_sizes
 -- The approximate size of all links of each of these jobs. A link counts as 200 characters, plus its result and reason, plus
 -- the kept result of its parent.
 select job, cast(sum(
     200 + coalesce(length(result), 0) + coalesce(length(reason), 0)
-    + coalesce((select length(result) from rota_links where parent = l.parent and job = {no_job}), 0)
+    + coalesce((select length(result) from rota_links where {is_kept_outcome_of_parent}), 0)
 ) as bigint)
 from rota_links as l
 where job in :ids
@@ -193,12 +197,12 @@ delete from rota_links where job = :job_id and name in :names
 
 -- name: take_signal
 -- Delete a signal, and return its value and arrival. A timeout, which has another outcome, is not deleted.
-delete from rota_links where job = :job_id and name = :name and n = 1 and outcome = 'succeeded'
+delete from rota_links where {is_named_link} and n = 1 and outcome = 'succeeded'
 returning result, arrival
 
 -- name: wait_links
 -- The wait with this name, and its signal or timeout.
-select n, outcome from rota_links where job = :job_id and name = :name
+select n, outcome from rota_links where {is_named_link}
 
 -- name: claim_count
 -- How often this job has been claimed.
@@ -208,7 +212,7 @@ select claim from rota_history where id in :ids
 
 -- name: lock_claim
 -- Whether this claim is current. The job is locked until the transaction ends.
-select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
+select 1 from rota_jobs where id in :ids and {is_own_claim}
 
 -- fragment: next_position
 1 + coalesce((select position from rota_links where job = :job_id and position is not null order by position desc limit 1), 0)
@@ -226,7 +230,7 @@ returning 1
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
 select id, :name, 0, false, false, 'counted', 'succeeded', :result, {next_position}
 from rota_jobs
-where id = :job_id and worker = :worker and claim = :number
+where id = :job_id and {is_own_claim}
   and (:known_name is null
        or (select outcome from rota_links where job = :job_id and name = :known_name and n = :known_n) = 'succeeded')
 on conflict do nothing
@@ -235,7 +239,7 @@ returning 1
 -- name: mark_saved_step
 -- Like `mark_steps`, if the job has this step.
 update rota_jobs set {steps_mark}
-where {needs_steps_mark} and exists (select 1 from rota_links where job = :job_id and name = :name and n = 0)
+where {needs_steps_mark} and exists (select 1 from rota_links where {is_named_link} and n = 0)
 
 -- name: add_waits
 -- Add `:number` new links to the `waits` of a running job.
@@ -274,7 +278,7 @@ returning job, name, n, parent, is_strict, output
 coalesce(
     (select true from rota_jobs where id = l.parent),
     (select state <> 'succeeded' or {result_differs} from rota_history where id = l.parent),
-    (select outcome <> 'succeeded' or {result_differs} from rota_links where parent = l.parent and job = {no_job}),
+    (select outcome <> 'succeeded' or {result_differs} from rota_links where {is_kept_outcome_of_parent}),
     false
 )
 
@@ -301,10 +305,10 @@ update rota_links as l
 set (outcome, reason, result) = (
     select outcome, case when outcome <> 'succeeded' then reason end, case when l.output then result end
     from rota_links
-    where parent = l.parent and job = {no_job}
+    where {is_kept_outcome_of_parent}
 )
 where job in :ids and stage || '' = 'new'
-  and (select true from rota_links where parent = l.parent and job = {no_job})
+  and (select true from rota_links where {is_kept_outcome_of_parent})
 
 -- name: repeated_children
 -- The children that a retry runs again: those of these finished jobs that did not succeed, or whose results were dropped. A job
@@ -325,7 +329,7 @@ where parent in :ids and n > 0 and name || '' > ''
 -- name: mark_gather
 -- Store the mark `:mark` as link 1 of that name, if the step `:name` still exists.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome)
-select job, :mark, 1, false, false, 'counted', 'succeeded' from rota_links where job = :job_id and name = :name and n = 0
+select job, :mark, 1, false, false, 'counted', 'succeeded' from rota_links where {is_named_link} and n = 0
 on conflict do nothing
 
 -- name: mark_missing_children
@@ -339,12 +343,12 @@ where job in :ids and name > '' and stage || '' = 'ended' and (select true from 
   and (outcome is null or outcome <> 'succeeded' or (
       select result is null and reason is not null
       from rota_links
-      where parent = l.parent and job = {no_job}
+      where {is_kept_outcome_of_parent}
   ))
 
 -- name: missing_children
 -- The numbers of a step's links that have this reason.
-select n from rota_links where job = :job_id and name = :name and stage = 'counted' and outcome = 'cancelled' and reason = :reason
+select n from rota_links where {is_named_link} and stage = 'counted' and outcome = 'cancelled' and reason = :reason
 
 -- name: unfinished_children
 -- The unfinished children of these jobs, as rows of the job, the name of its step, and the child.
@@ -477,7 +481,7 @@ with ended as (
                where is_strict and coalesce(outcome, (select state from rota_history where id = l.parent), '') <> 'succeeded'
            ) as broken
     from rota_links as l
-    where stage in ('new', 'ended', 'abandoned')
+    where {link_is_pending}
       and (stage || '' = 'ended' or (stage || '' = 'new' and (select true from rota_jobs where id = l.parent) is null))
     group by job
 ), unsettled as (

@@ -39,3 +39,20 @@ where id in :ids
 -- name: held_jobs
 -- The first jobs that a partition holds, in claim order.
 select id from rota_jobs where state = 'held' and held_limit = :name and held_key = :key order by priority desc, due, id limit :limit
+
+-- name: any_partition_due
+-- Whether a partition is due for a recheck by this worker. The worker must know the partition's limit, or the task of one of
+-- the partition's held jobs.
+select 1 from rota_rooms as r where {partition_is_due} limit 1
+
+-- name: partition_stats
+-- Each partition that has running or held jobs, a last start or a cooldown.
+select * from (
+    select name, key,
+           (select count(({permit_job})) from {each_permit} where p.name = r.name and p.key = r.key) as running,
+           (select count(*) from rota_jobs where {is_held_by_r}) as held,
+           started_at, closed_until, used, wanted
+    from rota_rooms as r
+) as known
+where running > 0 or held > 0 or started_at is not null or closed_until is not null
+order by name, key

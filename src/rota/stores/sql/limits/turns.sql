@@ -13,7 +13,7 @@
 
 -- fragment: has_band_state
 -- Whether a job has the state of the band's jobs.
-state = 'queued' and worker is null
+{is_ready}
 
 -- fragment: has_band_state_among_held
 state = 'held' and held_limit = :name and held_key = :key

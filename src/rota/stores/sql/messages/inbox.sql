@@ -18,7 +18,7 @@
 
 -- name: inbox_size
 -- The total size of the unread messages with this name. Each message counts as the length of its value plus `:number`.
-select coalesce(sum(length(result) + :number), 0) from rota_links where job = :job_id and name = :name
+select coalesce(sum(length(result) + :number), 0) from rota_links where {is_named_link}
 
 -- name: lock_inbox
 -- Serialize the senders to one inbox, without a lock on the job. Every sender writes this row. The update changes nothing, but
@@ -62,13 +62,13 @@ where job in :ids and arrival is not null
 -- name: take_message
 -- Make the oldest message of an inbox the signal (link 1) of a wait, unless the wait has a signal or has timed out.
 update rota_links set name = :wait_name, n = 1, stage = 'counted'
-where job = :job_id and name = :name and n = (select min(n) from rota_links where job = :job_id and name = :name)
+where {is_named_link} and n = (select min(n) from rota_links where {is_named_link})
   and (select true from rota_links where job = :job_id and name = :wait_name and n = 1) is null
 returning arrival
 
 -- name: open_envelope
 -- Delete the envelope of the message with this arrival.
-delete from rota_links where job = :job_id and name = :name and arrival = :until
+delete from rota_links where {is_named_link} and arrival = :until
 
 -- name: insert_envelope
 -- Store the envelope of a message. It is pending like the message.
@@ -111,13 +111,13 @@ coalesce((select 1 from rota_history where id = rota_links.job), (select 1 from 
 
 -- fragment: is_abandoned_envelope
 -- Whether a link is a pending envelope of a job that has ended.
-stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+{link_is_pending} and name like '%' || :name
 and (stage = 'abandoned' or (select 1 from rota_jobs where id = rota_links.job) is null)
 
 -- name: move_envelopes
 -- Give all abandoned envelopes of the job `:job_id` to the new job `:successor`. Their numbers and arrivals stay.
 update rota_links set job = :successor, stage = 'counted', outcome = 'succeeded'
-where job = :job_id and stage in ('new', 'ended', 'abandoned') and name like '%' || :name
+where job = :job_id and {link_is_pending} and name like '%' || :name
   and (stage = 'abandoned' or (select 1 from rota_jobs where id = :job_id) is null)
 
 -- name: unpack_envelopes
@@ -143,12 +143,12 @@ delete from rota_links where job = :job_id and (name, n) in (select name, n from
 -- name: keep_envelope
 -- Settle a pending envelope, which stays with its job. Returns a row if the envelope was pending.
 update rota_links set stage = 'counted', outcome = 'succeeded'
-where job = :job_id and name = :name and n = :number and stage <> 'counted'
+where {is_named_link} and n = :number and stage <> 'counted'
 returning 1
 
 -- name: delete_message
 -- Delete an unread message or its envelope.
-delete from rota_links where job = :job_id and name = :name and n = :number and arrival = :until
+delete from rota_links where {is_named_link} and n = :number and arrival = :until
 returning 1
 
 -- name: brief_locks
@@ -163,7 +163,7 @@ limit :limit
 -- fragment: continues
 -- Whether the job may continue as new: this claim is current, and the job is not being cancelled. All the queries below run
 -- when a job continues as new.
-(select true from rota_jobs where id = :job_id and worker = :worker and claim = :number and not cancelling)
+(select true from rota_jobs where id = :job_id and {is_own_claim} and not cancelling)
 
 -- name: continue_job
 -- Give a running job new arguments and a version, and reset its attempts, if this claim is current and the job is not being
@@ -171,7 +171,7 @@ limit :limit
 update rota_jobs
 set args = :args, excused = claim - 1, losses = 0, spared = null, version = :job_version, progress = null,
     waits = case when waits is not null then 0 end
-where id = :job_id and worker = :worker and claim = :number and not cancelling
+where id = :job_id and {is_own_claim} and not cancelling
 
 -- name: continue_attempts
 -- Delete the records of the continuing job's attempts.
@@ -187,7 +187,7 @@ where job = :job_id and {continues}
 
 -- name: continue_signal
 -- Rename one of the continuing job's signals.
-update rota_links set name = :wait_name where job = :job_id and name = :name and n = 1 and {continues}
+update rota_links set name = :wait_name where {is_named_link} and n = 1 and {continues}
 
 -- name: continue_ids
 -- Clear the arrival in the record of a message's id if the continuing job no longer has that message, because a later message
@@ -198,12 +198,12 @@ where job = :job_id and name like :name || '%' and arrival is not null and {cont
 
 -- name: continue_stream
 -- Delete the items of one of the continuing job's streams that come before the item with the number `:until`.
-delete from rota_links where job = :job_id and name = :name and n < :until and {continues}
+delete from rota_links where {is_named_link} and n < :until and {continues}
 
 -- name: continue_last_item
 -- Delete the value of the item with the number `:until`. Its link stays, to show readers that the items before it were deleted
 -- on purpose, and were not lost.
-update rota_links set result = null where job = :job_id and name = :name and n = :until and {continues}
+update rota_links set result = null where {is_named_link} and n = :until and {continues}
 
 -- name: continue_mark
 -- Store the positions of the continuing job's streams, as link 1 of `:name`.

@@ -28,12 +28,12 @@ returning 1
 
 -- name: has_signal
 -- Whether a job has this signal or its timeout.
-select 1 from rota_links where job = :job_id and name = :name and n = 1
+select 1 from rota_links where {is_named_link} and n = 1
 
 -- name: delete_unusable_signal
 -- Delete a signal that has the mark `:rejected`, or a timeout whose error was not caught and so lacks the mark `:caught`.
 delete from rota_links
-where job = :job_id and name = :name and n = 1 and (
+where {is_named_link} and n = 1 and (
     (select true from rota_links where job = :job_id and name = :rejected and n = 0)
     or (outcome <> 'succeeded' and (select true from rota_links where job = :job_id and name = :caught and n = 0) is null)
 )
@@ -55,7 +55,7 @@ returning 1
 
 -- name: set_arrival
 -- Set the arrival of link 1 of this name to `:until`.
-update rota_links set arrival = :until where job = :job_id and name = :name and n = 1
+update rota_links set arrival = :until where {is_named_link} and n = 1
 
 -- name: first_links
 -- For each of these names, the job's first link after link 0.
@@ -67,7 +67,7 @@ where job = :job_id
 
 -- name: count_signal
 -- Note that a signal has woken its job.
-update rota_links set stage = 'counted' where job = :job_id and name = :name and n = 1
+update rota_links set stage = 'counted' where {is_named_link} and n = 1
 
 -- name: job_state
 -- The state of a job.
@@ -134,7 +134,7 @@ returning job, name
 -- name: clear_items
 -- Delete the values of a stream's items from number `:number` to number `:until`. Their links stay, so that readers find no
 -- gap.
-update rota_links set result = null where job = :job_id and name = :name and n between :number and :until
+update rota_links set result = null where {is_named_link} and n between :number and :until
 
 -- name: clear_streams
 -- Delete the values of these jobs' stream items. This runs after `delete_steps`, which has deleted all items except the last of

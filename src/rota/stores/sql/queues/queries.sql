@@ -16,13 +16,13 @@ select queue, true from (
     -- A skip scan: each step finds the next queue in which a partition holds jobs.
     with recursive hop (name, key, queue) as (
         select name, key,
-               (select queue from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key order by queue limit 1)
+               (select queue from rota_jobs where {is_held_by_r} order by queue limit 1)
         from (select name, key from rota_rooms where look_at is not null order by look_at limit {max_waiting_partitions}) as r
         union all
         select name, key,
                (select queue
                 from rota_jobs
-                where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue
+                where {is_held_by_hop} and queue > hop.queue
                 order by queue
                 limit 1)
         from hop
@@ -44,7 +44,7 @@ set paused_until = excluded.paused_until, paused_by = excluded.paused_by,
 
 -- name: resume
 -- Resume a queue, and return whether it was still paused.
-delete from rota_queues where name = :queue returning paused_until is null or paused_until > :now
+delete from rota_queues where name = :queue returning {pause_is_active}
 
 -- name: pauses
 -- Every pause that was not resumed manually, including expired ones.
@@ -52,4 +52,4 @@ select name, paused_at, paused_until, paused_by from rota_queues order by name
 
 -- name: paused
 -- The queues that are paused now, and until when.
-select name, paused_until, :now from rota_queues where paused_until is null or paused_until > :now
+select name, paused_until, :now from rota_queues where {pause_is_active}

@@ -11,13 +11,17 @@
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
 -- attempts used.
 
+-- fragment: matches_key
+-- Whether a job has the key of a filter, if the filter has one.
+(:key is null or key = :key)
+
 -- name: find
 -- The newest jobs that match a filter. Each half reads its table in descending id order, and is skipped if it cannot match.
 select * from (
     select * from (
         select {unfinished_columns}
         from rota_jobs
-        where :among_live and {job_state} in :states and (:key is null or key = :key) and {job_filter}
+        where :among_live and {job_state} in :states and {matches_key} and {job_filter}
         order by id desc
         limit :limit
     ) as live
@@ -25,7 +29,7 @@ select * from (
     select * from (
         select {finished_columns}
         from rota_history
-        where :among_finished and state in :states and (:key is null or key = :key) and {job_filter}
+        where :among_finished and state in :states and {matches_key} and {job_filter}
         order by id desc
         limit :limit
     ) as finished
@@ -37,7 +41,7 @@ limit :limit
 -- The newest failed jobs, read from their own index.
 select {finished_columns}
 from rota_history
-where state = 'failed' and (:key is null or key = :key) and {job_filter}
+where state = 'failed' and {matches_key} and {job_filter}
 order by id desc
 limit :limit
 
@@ -125,7 +129,7 @@ case when reason is not null then (select error_type from rota_attempts where jo
 -- With `:keeps_escaped`, a job also passes if its JSON has a Unicode escape, which may hide a letter from the patterns.
 --
 -- The `case` makes the expression a condition. Outside a condition, SQLite would evaluate every operand of `and` and `or`.
-case when (:queue is null or queue = :queue) and (:task is null or task = :task) and (
+case when {matches_queue_and_task} and (
     :first is null
     or {job_text} like :loose escape '!' and {job_text} {has_pattern} :first
        and (:second is null or {job_text} {has_pattern} :second) and (:third is null or {job_text} {has_pattern} :third)
@@ -149,13 +153,17 @@ select {scan_summary} from ({scan_newest}) as step
 -- Like `scan_text`, in ascending order.
 select {scan_summary} from ({scan_oldest}) as step
 
+-- fragment: is_wanted_unfinished
+-- Whether an unfinished job is in one of `:states` and, if `:attempted` is set, has been attempted.
+(worker is null and state in :states or worker is not null and 'running' in :states)
+  and (not :attempted or {is_attempted})
+
 -- fragment: older_unfinished
 -- Each database merges the four `older_` queries into `scan_newest`. If succeeded jobs are wanted, `older_finished` reads all
 -- finished jobs. Otherwise `older_failed` and `older_cancelled` read failed and cancelled jobs from their own indexes.
 select id, {may_match} as matches
 from rota_jobs as j
-where :among_live and id < :before and (worker is null and state in :states or worker is not null and 'running' in :states)
-  and (not :attempted or {is_attempted})
+where :among_live and id < :before and {is_wanted_unfinished}
 
 -- fragment: older_finished
 select id, state in :states and {may_match} from rota_history as j where :among_finished and id < :before
@@ -174,8 +182,7 @@ where not :among_finished and 'cancelled' in :states and state = 'cancelled' and
 -- The four `newer_` queries mirror the `older_` queries, for `scan_oldest`.
 select id, {may_match} as matches
 from rota_jobs as j
-where :among_live and id > :before and (worker is null and state in :states or worker is not null and 'running' in :states)
-  and (not :attempted or {is_attempted})
+where :among_live and id > :before and {is_wanted_unfinished}
 
 -- fragment: newer_finished
 select id, state in :states and {may_match} from rota_history as j where :among_finished and id > :before
@@ -193,7 +200,7 @@ where not :among_finished and 'cancelled' in :states and state = 'cancelled' and
 -- name: scan_scheduled
 -- The due times and ids of the next scheduled jobs, each with whether the job matches `:queue` and `:task`. The previous page
 -- ended at the due time `:run_at` and the id `:before`.
-select due, id, (:queue is null or queue = :queue) and (:task is null or task = :task)
+select due, id, {matches_queue_and_task}
 from rota_jobs
 where state = 'scheduled' and worker is null and due >= :run_at and (due > :run_at or id > :before)
 order by due, id
@@ -226,16 +233,20 @@ limit :limit
 -- retried leaves a snooze with a reason.
 (claim > excused or reason is not null and (select outcome from rota_attempts where job = j.id and claim = j.claim) = 'snoozed')
 
+-- fragment: last_error_type
+-- The error type of the attempt of the last claim of the job `j`.
+(select error_type from rota_attempts where job = j.id and claim = j.claim)
+
 -- fragment: is_retrying
 -- Whether the job `j` waits after a failed attempt. Such an attempt leaves a reason, and the test for a reason lets the planner
 -- use the index rota_jobs_begun.
 reason is not null and worker is null and {is_attempted}
-and (select error_type from rota_attempts where job = j.id and claim = j.claim) <> ''
+and {last_error_type} <> ''
 
 -- fragment: retrying_values
 -- The fields of `FailedJob` for the waiting job `j`. The reason is cut to `:number` characters.
 id, task, queue, (select ended_at from rota_attempts where job = j.id and claim = j.claim),
-(select error_type from rota_attempts where job = j.id and claim = j.claim), coalesce(substr(reason, 1, :number), '')
+{last_error_type}, coalesce(substr(reason, 1, :number), '')
 
 -- name: retrying
 -- The newest waiting jobs whose last attempt failed, each with that attempt's exception type and the start of the job's reason.
@@ -256,17 +267,21 @@ where id in (
 )
 order by id desc
 
+-- fragment: is_last_attempt
+-- Whether the attempt `a` is the last one of its job.
+claim = (select max(claim) from rota_attempts where job = a.job)
+
 -- name: failure_times
 -- When the last recorded attempt of each of these jobs ended.
 select job, ended_at
 from rota_attempts as a
-where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
+where job in :ids and {is_last_attempt}
 
 -- name: error_types
 -- The exception type of the last recorded attempt of each of these jobs.
 select job, error_type
 from rota_attempts as a
-where job in :ids and claim = (select max(claim) from rota_attempts where job = a.job)
+where job in :ids and {is_last_attempt}
 
 -- fragment: failure_values
 -- The fields of `FailedJob` for the failed job `h`. The reason is cut to `:number` characters.
@@ -291,3 +306,19 @@ where id in (
     where place <= :limit
 )
 order by finished_at desc
+
+-- name: throughput
+-- How many jobs finished in the last `span`, by queue, worker and final state. Further rows, with a null worker and state, have
+-- the number of jobs that were enqueued in that time, by queue.
+select queue, worker, state, count(*)
+from rota_history
+where {final_state} in ('succeeded', 'failed', 'cancelled') and finished_at > :now - :span
+group by 1, 2, 3
+union all
+select queue, null, null, count(*)
+from (
+    select queue from rota_jobs where {is_recent}
+    union all
+    select queue from rota_history where {is_recent}
+) as new
+group by 1

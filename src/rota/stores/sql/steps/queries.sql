@@ -9,7 +9,7 @@ waits = coalesce(waits, 0), expires_at = null
 
 -- fragment: needs_steps_mark
 -- Whether a job is one of `:ids`, has this claim, and lacks the mark that `steps_mark` sets.
-id in :ids and worker = :worker and claim = :number and (waits is null or expires_at is not null)
+id in :ids and {is_own_claim} and (waits is null or expires_at is not null)
 
 -- name: mark_steps
 -- Mark a running job as having steps.
@@ -23,11 +23,11 @@ where {needs_steps_mark}
 
 -- name: holds_claim
 -- Whether this claim is current. The query takes no lock, because a lock would last as long as the caller's transaction.
-select 1 from rota_jobs where id in :ids and worker = :worker and claim = :number
+select 1 from rota_jobs where id in :ids and {is_own_claim}
 
 -- name: reset_attempts
 -- Count a job's running attempt as its first, by excusing all earlier claims.
-update rota_jobs set excused = claim - 1, losses = 0, spared = null where id in :ids and worker = :worker and claim = :number
+update rota_jobs set excused = claim - 1, losses = 0, spared = null where id in :ids and {is_own_claim}
 
 -- name: has_written
 -- Returns a row if the transaction may have written anything. This default assumes that it has.

@@ -2,7 +2,7 @@
 
 -- name: pin_version
 -- Give a running job a version unless it has one, and return its version. `:number` is the number of the claim.
-update rota_jobs set version = coalesce(version, :job_version) where id in :ids and worker = :worker and claim = :number
+update rota_jobs set version = coalesce(version, :job_version) where id in :ids and {is_own_claim}
 returning version
 
 -- name: job_version

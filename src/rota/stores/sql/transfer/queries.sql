@@ -41,3 +41,25 @@ from rota_rooms
 where (name, key) > (:name, :key) and (started_at is not null or closed_until is not null)
 order by name, key
 limit :limit
+
+-- fragment: job_size
+-- A job's approximate size, with its attempts and logs.
+-- 500 and 200 are allowances for the other columns of a job and of an attempt.
+500 + {length}(args) + coalesce({length}(progress), 0) + coalesce({length}(context), 0) + coalesce((
+    select sum(200 + coalesce({length}(error_message), 0) + coalesce({length}(error_trace), 0))
+    from rota_attempts
+    where job = id
+), 0)
++ coalesce((select sum({length}(data)) from rota_logs where job = id), 0)
+
+-- name: dump_ids
+-- The next job ids, with each job's approximate size.
+select id, weight from (
+    select * from (select id, {job_size} as weight from rota_jobs where id > {after_id} order by id limit :limit) as live
+    union all
+    select * from (
+        select id, {job_size} + coalesce({length}(result), 0) from rota_history where id > {after_id} order by id limit :limit
+    ) as finished
+) as either
+order by id
+limit :limit

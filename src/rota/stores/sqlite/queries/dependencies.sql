@@ -11,19 +11,18 @@
 --
 -- `Store.promote` settles the links that are new, ended or abandoned. A halted job is a failed job that holds up its sequence.
 
+-- fragment: await_all
+-- Mark these jobs as awaited, and return the ids of those that are unfinished.
+update rota_jobs set awaited = true where id in :ids;
+select json_group_array(json_array(id)) as packed from rota_jobs where id in :ids
+
 -- name: await_unlocked
 -- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
-update rota_jobs set awaited = true where id in :ids;
-select json_group_array(json_array(id)) as packed
-from rota_jobs
-where id in :ids
+{await_all}
 
 -- name: await_committed
 -- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
-update rota_jobs set awaited = true where id in :ids;
-select json_group_array(json_array(id)) as packed
-from rota_jobs
-where id in :ids
+{await_all}
 
 -- name: lock_halted
 -- No-op: `put_links` needs no lock to open a link to a halted job.
@@ -83,7 +82,7 @@ set parent = excluded.parent, stage = excluded.stage,
 -- name: lock_pending_links
 -- The links that `Store.promote` has to settle, each with its rowid, which `set_stage` takes.
 select json_group_array(json_array(rowid, job, name, n, parent, is_strict, output, stage, outcome, reason)) as packed
-from (select rowid, * from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit :limit)
+from (select rowid, * from rota_links where {link_is_pending} order by job limit :limit)
 
 -- name: lock_linked
 -- Those of these jobs that are unfinished, each with whether it is running and whether it could be locked (always, on SQLite).
@@ -145,7 +144,7 @@ set outcome = coalesce(json_extract(:entries, '$."' || parent || '"[{end.state}]
     reason = case when json_extract(:entries, '$."' || parent || '"[{end.state}]') <> 'succeeded'
                   then json_extract(:entries, '$."' || parent || '"[{end.reason}]') end,
     result = case when output then json_extract(:entries, '$."' || parent || '"[{end.result}]') end
-where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
+where exists (select 1 from rota_links where {link_is_pending})
   and parent in :ids and +stage = 'ended' and outcome is null
 
 -- name: load_links

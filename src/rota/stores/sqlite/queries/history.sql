@@ -10,6 +10,10 @@ json_extract(wanted.value, '$[1]')
 -- fragment: wanted_range.last
 json_extract(wanted.value, '$[2]')
 
+-- fragment: in_wanted_range
+-- Whether a row is in the range `wanted`.
+series = {wanted_range.series} and position between {wanted_range.first} and {wanted_range.last}
+
 -- name: read_history
 -- The rows in these ranges, and one row without a series that has the current time.
 select null, :now, null
@@ -17,8 +21,7 @@ union all
 select series, position, data
 from json_each(:ranges) as wanted
 cross join rota_metrics
-where series = {wanted_range.series}
-  and position between {wanted_range.first} and {wanted_range.last}
+where {in_wanted_range}
 
 -- name: put_history
 -- Write rows, replacing those at the same positions. `where true` keeps SQLite from parsing `on conflict` as part of a join.
@@ -39,6 +42,5 @@ where rowid in (
     select rota_metrics.rowid
     from json_each(:ranges) as wanted
     cross join rota_metrics
-    where series = {wanted_range.series}
-      and position between {wanted_range.first} and {wanted_range.last}
+    where {in_wanted_range}
 )

@@ -24,8 +24,8 @@ select changes(), null
 -- Like `insert`, for jobs without a key that differ only in their arguments. `jobs` has the arguments by id, so `job.key` is an
 -- id. Ids sort by time, so most new ids are above every finished job's id, and need no lookup in `rota_history`.
 insert into rota_jobs ({plain_columns})
-select job.key, :task, :queue, job.value, :priority, coalesce(:run_at, :now + :delay),
-       case when coalesce(:run_at - :now, :delay) > 0 then 'scheduled' else 'queued' end, :max_attempts, :key_waiting, :now, :context
+select job.key, :task, :queue, job.value, :priority, {given_due},
+       {given_state}, :max_attempts, :key_waiting, :now, :context
 from json_each(:jobs) as job
 where job.key > coalesce((select max(id) from rota_history), '') or not exists (select 1 from rota_history where id = job.key)
 on conflict do nothing;
@@ -79,17 +79,17 @@ returning 1
 -- Whether a claim on these queues would find anything.
 select 1
 from json_each(:queues) as q
-where exists (select 1 from rota_jobs where queue = q.value and state = 'queued' and worker is null)
+where exists (select 1 from rota_jobs where queue = q.value and {is_ready})
 limit 1
 
 -- name: outlook
 -- One row with everything that an idle worker acts on: the alphabetically first queue that has queued jobs, whether
 -- `Store.promote` has links to settle, when the next scheduled job is due, when the next waiting job expires, the pauses, and
 -- the next run of a stored schedule.
-select (select min(queue) from rota_jobs where state = 'queued' and worker is null),
-       (select 1 from rota_links where stage in ('new', 'ended', 'abandoned') order by job limit 1),
+select (select min(queue) from rota_jobs where {is_ready}),
+       ({any_pending_link}),
        (select min(due) from rota_jobs where state = 'scheduled'),
-       (select min(expires_at) from rota_jobs where expires_at is not null and worker is null),
+       ({first_expiry}),
        (select group_concat(name || ' ' || coalesce(paused_until, '')) from rota_queues),
        (select min(next_at) from rota_stored_schedules)
 
@@ -102,7 +102,7 @@ with recursive merged (job, queue, priority, due, id) as (
     from json_each(:queues) as q cross join rota_jobs as j
     where j.rowid = (
         select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
+        where queue = q.value and {is_ready}
         order by priority desc, due, id
         limit 1
     )
@@ -112,15 +112,15 @@ with recursive merged (job, queue, priority, due, id) as (
     -- The next job has a later id, or else a later due time, or else a lower priority. Each case is one seek in the index.
     where j.rowid = coalesce(
         (select rowid from rota_jobs
-         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due = m.due and id > m.id
+         where queue = m.queue and {is_ready} and priority = m.priority and due = m.due and id > m.id
          order by id
          limit 1),
         (select rowid from rota_jobs
-         where queue = m.queue and state = 'queued' and worker is null and priority = m.priority and due > m.due
+         where queue = m.queue and {is_ready} and priority = m.priority and due > m.due
          order by due, id
          limit 1),
         (select rowid from rota_jobs
-         where queue = m.queue and state = 'queued' and worker is null and priority < m.priority
+         where queue = m.queue and {is_ready} and priority < m.priority
          order by priority desc, due, id
          limit 1)
     )
@@ -133,7 +133,7 @@ select json_group_array(job) from merged
 -- name: first_of_queue
 -- Like `merge_queues`, for one queue, whose index already has the right order. Merging would slow a large claim by a quarter.
 select json_group_array(rowid)
-from (select rowid from rota_jobs where queue = :queue and state = 'queued' and worker is null order by priority desc, due, id limit :limit)
+from (select rowid from rota_jobs where queue = :queue and {is_ready} order by priority desc, due, id limit :limit)
 
 -- fragment: claimed.args
 -- A job's arguments, or null if they are large. `large_args` reads the large ones.
@@ -157,8 +157,8 @@ coalesce(spared, 0)
 -- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
 select json_group_array(json_array({claimed_columns})) as packed
 from rota_jobs
-where rowid in :rowids and exists (select 1 from rota_workers where id = :worker);
-update rota_jobs set {set_claimed} where rowid in :rowids and exists (select 1 from rota_workers where id = :worker)
+where rowid in :rowids and {worker_is_registered};
+update rota_jobs set {set_claimed} where rowid in :rowids and {worker_is_registered}
 
 -- name: large_args
 -- The arguments of these jobs. Large arguments are faster to read directly than packed into JSON.
@@ -204,7 +204,7 @@ from {ends_and_jobs} where {is_current_claim};
 -- keeps SQLite from searching by stage.
 update rota_links
 set stage = 'ended', outcome = null
-where exists (select 1 from rota_links where stage in ('new', 'ended', 'abandoned'))
+where exists (select 1 from rota_links where {link_is_pending})
   and +stage = 'new'
   and parent in (select j.id from {ends_and_jobs} where {is_current_claim});
 -- Delete the jobs' attempts, their logs if the store has any, and the jobs themselves. A job on its first claim has no
@@ -350,9 +350,9 @@ and created_at > :now - :span
 -- fragment: queued_queues
 -- The queues that have queued jobs, found with a skip scan of the index: each row of `hop` seeks the next larger queue name.
 with recursive hop (name) as (
-    select (select min(queue) from rota_jobs where state = 'queued' and worker is null)
+    select (select min(queue) from rota_jobs where {is_ready})
     union all
-    select (select min(queue) from rota_jobs where state = 'queued' and worker is null and queue > hop.name)
+    select (select min(queue) from rota_jobs where {is_ready} and queue > hop.name)
     from hop
     where hop.name is not null
 )
@@ -374,6 +374,10 @@ select 1
 -- Whether the caller must set its own timers for due and expiring jobs. On SQLite every worker does.
 true
 
+-- fragment: tasks_of_worker
+-- The tasks that this worker knows.
+select value from json_each((select tasks from rota_workers where id = :worker))
+
 -- fragment: partition_is_due
 -- Whether the partition `r` is due for a recheck, and this worker knows its limit or the task of one of its held jobs.
 look_at <= :now
@@ -382,8 +386,8 @@ look_at <= :now
       or exists (
           select 1
           from rota_jobs
-          where state = 'held' and held_limit = r.name and held_key = r.key
-            and task in (select value from json_each((select tasks from rota_workers where id = :worker)))
+          where {is_held_by_r}
+            and task in ({tasks_of_worker})
       )
   )
 
@@ -392,20 +396,26 @@ look_at <= :now
 select 1 from rota_jobs where id = permit.key and claim = permit.value and worker is not null
 
 -- fragment: held_queues
--- The recursive query of `hop (name, key, queue)`: the queues in which these partitions hold jobs, found with a skip scan of
+-- Defines `hop (name, key, queue)`: the queues in which these partitions hold jobs, found with a skip scan of
 -- the index. The last row of each partition has a null queue.
-select {asked_partition.name}, {asked_partition.key},
-       (select min(queue)
-        from rota_jobs
-        where state = 'held' and held_limit = {asked_partition.name} and held_key = {asked_partition.key})
-from json_each(:partitions) as o
-union all
-select name, key,
-       (select min(queue)
-        from rota_jobs
-        where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
-from hop
-where queue is not null
+with recursive hop (name, key, queue) as (
+    select {asked_partition.name}, {asked_partition.key},
+           (select min(queue)
+            from rota_jobs
+            where state = 'held' and held_limit = {asked_partition.name} and held_key = {asked_partition.key})
+    from json_each(:partitions) as o
+    union all
+    select name, key,
+           (select min(queue)
+            from rota_jobs
+            where {is_held_by_hop} and queue > hop.queue)
+    from hop
+    where queue is not null
+)
+
+-- fragment: each_permit
+-- Each `permit` of each permit row `p`.
+rota_places as p cross join json_each(p.jobs) as permit
 
 -- fragment: partition_is_idle
 -- Whether a partition has no held jobs (`look_at`), no last start that still counts (`keep_until`), no cooldown
@@ -415,7 +425,7 @@ look_at is null
   and coalesce(closed_until, 0) < :now
   and not exists (
       select 1
-      from rota_places as p cross join json_each(p.jobs) as permit
+      from {each_permit}
       where p.name = rota_rooms.name and p.key = rota_rooms.key
         and exists ({permit_job})
   )
@@ -427,14 +437,6 @@ select name from sqlite_master where type = 'table'
 -- name: files
 -- The files of a connection's databases.
 pragma database_list
-
--- fragment: job_size
--- A job's approximate size in characters, with its attempts and logs. The numbers stand for the small columns of a row.
-500 + length(args) + coalesce(length(progress), 0) + coalesce(length(context), 0)
-+ coalesce((
-    select sum(200 + coalesce(length(error_message), 0) + coalesce(length(error_trace), 0)) from rota_attempts where job = id
-), 0)
-+ coalesce((select sum(length(data)) from rota_logs where job = id), 0)
 
 -- fragment: held_by
 -- The limit and key of the partition that holds an imported job.

@@ -3,26 +3,10 @@
 -- name: permit_holders
 -- The running jobs that hold a permit of a partition.
 select distinct j.id
-from rota_places as p cross join json_each(p.jobs) as permit cross join rota_jobs as j
+from {each_permit} cross join rota_jobs as j
 where p.name = :name and p.key = :key and j.id = permit.key and j.claim = permit.value and j.worker is not null
 order by j.id
 limit :limit
-
--- name: throughput
--- How many jobs recently finished, by queue, worker and final state. Further rows, whose worker and state are null, give how
--- many jobs were recently enqueued in each queue. `is_recent` finds those jobs by the creation time in their ids.
-select queue, worker, state, count(*)
-from rota_history
-where {final_state} in ('succeeded', 'failed', 'cancelled') and finished_at > :now - :span
-group by 1, 2, 3
-union all
-select queue, null, null, count(*)
-from (
-    select queue from rota_jobs where {is_recent}
-    union all
-    select queue from rota_history where {is_recent}
-)
-group by 1
 
 -- fragment: has_pattern
 -- The operator that matches a text against a search pattern.
@@ -65,7 +49,7 @@ limit :limit
 
 -- fragment: is_owned_match
 -- Whether a job is the owner's, and matches the filter. It repeats the expressions of the owner indexes.
-instr(context, '"rota.user"') > 0 and (:queue is null or queue = :queue) and (:task is null or task = :task)
+instr(context, '"rota.user"') > 0 and {matches_queue_and_task}
 and case when json_valid(context) then substr(json_extract(context, '$."rota.user"'), 1, 200) end = substr(:owner, 1, 200)
 and id < :before
 

@@ -2,18 +2,6 @@
 --
 -- In an insert, `where true` keeps SQLite from parsing the following `on conflict` as the condition of a join.
 
--- name: dump_ids
--- The next job ids, with each job's approximate size in characters.
-select id, weight from (
-    select * from (select id, {job_size} as weight from rota_jobs where id > :after order by id limit :limit) as live
-    union all
-    select * from (
-        select id, {job_size} + coalesce(length(result), 0) from rota_history where id > :after order by id limit :limit
-    ) as finished
-) as either
-order by id
-limit :limit
-
 -- name: dump_permits
 -- The permits of these running jobs. This scans all permit rows, like `partitions_of_jobs`.
 select permit.key, name, rota_places.key
@@ -71,3 +59,11 @@ insert into rota_seal (seal, lifted) values (:lock, false)
 -- name: bypass_transfer_lock
 -- Turn the bypass of the transfer lock on or off. It is turned off before the commit, so no other connection sees it.
 update rota_seal set lifted = :lifted
+
+-- fragment: length
+-- The function that measures a text for `job_size`.
+length
+
+-- fragment: after_id
+-- The id after which `dump_ids` continues.
+:after

@@ -2,8 +2,7 @@
 -- queue, and lock only the jobs that they return.
 --
 -- The head of a queue is its first job in claim order. `offset 0` keeps the planner from flattening a subquery into a join.
--- 9223372036854775807 is the largest bigint, and stands for no upper bound. `not array[queue, {all_queues}] &&
--- {skipped_queues}` means that neither this queue nor all queues are paused.
+-- 9223372036854775807 is the largest bigint, and stands for no upper bound.
 
 -- fragment: merged_queues
 -- Defines `merged`: the first `limit` jobs of these queues that no other transaction has locked. It locks those jobs.
@@ -122,13 +121,13 @@ with recursive
 -- The jobs of a queue in claim order, from its head `h` on. `n.wanted` is the number of jobs that the current round lists.
 (select priority, due, id
  from rota_jobs
- where queue = h.queue and state = 'queued' and worker is null and priority = h.priority and (due, id) >= (h.due, h.id)
+ where queue = h.queue and {is_ready} and priority = h.priority and (due, id) >= (h.due, h.id)
  order by due, id
  limit n.wanted)
 union all
 (select priority, due, id
  from rota_jobs
- where queue = h.queue and state = 'queued' and worker is null and priority < h.priority
+ where queue = h.queue and {is_ready} and priority < h.priority
  order by priority desc, due, id
  limit n.wanted)
 
@@ -152,32 +151,32 @@ cross join lateral (
     -- because -4294967296 is below every priority.
     (select priority, due, id
      from rota_jobs
-     where queue = q.name and state = 'queued' and worker is null and priority > coalesce({position.priority}, -4294967296)
+     where queue = q.name and {is_ready} and priority > coalesce({position.priority}, -4294967296)
      order by priority desc, due, id
      limit 1)
     union all
     (select priority, due, id
      from rota_jobs
-     where last is not null and queue = q.name and state = 'queued' and worker is null
+     where last is not null and queue = q.name and {is_ready}
        and priority = {position.priority} and (due, id) > ({position.due}, {position.id})
      order by due, id
      limit 1)
     union all
     (select priority, due, id
      from rota_jobs
-     where last is not null and queue = q.name and state = 'queued' and worker is null and priority < {position.priority}
+     where last is not null and queue = q.name and {is_ready} and priority < {position.priority}
      order by priority desc, due, id
      limit 1)
     limit 1
 ) as head
-where not array[q.name, {all_queues}] && {skipped_queues}
+where {queue_is_open}
 
 -- fragment: jobs_up_to_bound
 -- The jobs of a queue from its head `h` up to the priority and due time of the bound `b`. They are three ranges of the index:
 -- the head's priority, the priorities in between, and the bound's priority.
 (select priority, due, id
  from rota_jobs
- where queue = h.queue and state = 'queued' and worker is null
+ where queue = h.queue and {is_ready}
    and priority = h.priority and (due, id) >= (h.due, h.id)
    and due <= case when h.priority = b.priority then b.due else 9223372036854775807 end
  order by due, id
@@ -185,14 +184,14 @@ where not array[q.name, {all_queues}] && {skipped_queues}
 union all
 (select priority, due, id
  from rota_jobs
- where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+ where h.priority > b.priority and queue = h.queue and {is_ready}
    and priority < h.priority and priority > b.priority
  order by priority desc, due, id
  limit n.wanted)
 union all
 (select priority, due, id
  from rota_jobs
- where h.priority > b.priority and queue = h.queue and state = 'queued' and worker is null
+ where h.priority > b.priority and queue = h.queue and {is_ready}
    and priority = b.priority and due <= b.due
  order by due, id
  limit n.wanted)

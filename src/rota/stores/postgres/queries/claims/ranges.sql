@@ -49,7 +49,7 @@ select pg_current_snapshot()::text, ({first_due}), ({first_expiry}),
     cross join lateral (
         select due
         from rota_jobs
-        where queue = r.queue and state = 'queued' and worker is null and priority = r.priority
+        where queue = r.queue and {is_ready} and priority = r.priority
           and due >= head.due and due <= r.last and {is_surveyed}
         order by due desc
         limit 1
@@ -63,20 +63,20 @@ task <> all(array(select jsonb_array_elements_text((:skip)::jsonb -> r.queue)))
 -- fragment: ranges
 -- A range for each priority of a queue that has jobs, up to `limit` ranges. They are found with a skip scan of the index.
 with recursive hop as (
-    (select queue, priority, due, id from rota_jobs where state = 'queued' and worker is null order by 1, 2 desc, 3, 4 limit 1)
+    (select queue, priority, due, id from rota_jobs where {is_ready} order by 1, 2 desc, 3, 4 limit 1)
     union all
     select next.*
     from hop
     cross join lateral (
         (select queue, priority, due, id
          from rota_jobs
-         where state = 'queued' and worker is null and queue = hop.queue and priority < hop.priority
+         where {is_ready} and queue = hop.queue and priority < hop.priority
          order by 2 desc, 3, 4
          limit 1)
         union all
         (select queue, priority, due, id
          from rota_jobs
-         where state = 'queued' and worker is null and queue > hop.queue
+         where {is_ready} and queue > hop.queue
          order by 1, 2 desc, 3, 4
          limit 1)
         limit 1
@@ -156,7 +156,7 @@ where pg_visible_in_snapshot(open, pg_current_snapshot())
 
 -- fragment: in_range
 -- Whether a job is queued in the range `r`.
-queue = r.queue and state = 'queued' and worker is null and priority = r.priority and (due, id) >= (r.due, r.id) and due <= r.last
+queue = r.queue and {is_ready} and priority = r.priority and (due, id) >= (r.due, r.id) and due <= r.last
 
 -- fragment: queues_with_ranges
 -- The requested queues that have ranges and are not skipped, each with its ranges in claim order and the tasks to leave out.
@@ -288,11 +288,11 @@ and worker is null
 
 -- fragment: is_pending_in_span
 -- Whether a link is pending, and was changed by a transaction in `span`.
-stage in ('new', 'ended', 'abandoned') and changed_by >= span.first and changed_by <= span.last
+{link_is_pending} and changed_by >= span.first and changed_by <= span.last
 
 -- fragment: first_link
 -- The lowest `changed_by` of a pending link.
-select changed_by from rota_links where changed_by is not null and stage in ('new', 'ended', 'abandoned') order by 1 limit 1
+select changed_by from rota_links where changed_by is not null and {link_is_pending} order by 1 limit 1
 
 -- fragment: first_link_in_ranges
 select l.changed_by

@@ -15,7 +15,7 @@ from (
 cross join lateral (
     select {candidate_columns}, held_limit, held_key
     from rota_jobs
-    where queue = q.name and state = 'queued' and worker is null and task <> all(q.tasks)
+    where queue = q.name and {is_ready} and task <> all(q.tasks)
     order by priority desc, due, id
     limit :limit
     for update skip locked

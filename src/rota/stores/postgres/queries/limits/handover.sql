@@ -48,7 +48,7 @@ with recursive freed as materialized (
                {next_number} as next, min(number) filter (where running > 0 or newest) as oldest
         from (
             select id, number, newest,
-                   (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
+                   {permits_in_use} as running
             from {permit_rows}
             offset 0
         ) as recorded
@@ -62,7 +62,7 @@ with recursive freed as materialized (
 ), hop (name, key, tasks, closed, free, queue) as (
     -- The queues in which all those partitions hold jobs, found with a skip scan of the index.
     select name, key, tasks, closed, free,
-           (select min(queue) from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key)
+           (select min(queue) from rota_jobs where {is_held_by_p})
     from (
         select name, key, tasks, closed, free from freed
         union all
@@ -76,7 +76,7 @@ with recursive freed as materialized (
     select name, key, tasks, closed, free,
            (select min(queue)
             from rota_jobs
-            where state = 'held' and held_limit = hop.name and held_key = hop.key and queue > hop.queue)
+            where {is_held_by_hop} and queue > hop.queue)
     from hop
     where queue is not null
 ), waiting as materialized (
@@ -106,7 +106,7 @@ with recursive freed as materialized (
         where name is null or position <= free
     ) as ordered
     where reached
-      and exists (select 1 from rota_workers where id = :worker)
+      and {worker_is_registered}
       and (select count(*) from other_due) <= :many
     order by priority desc, due, id
     limit :limit
@@ -176,7 +176,7 @@ from hop
 cross join lateral (
     select id, task, priority, due
     from rota_jobs
-    where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+    where {is_held_by_hop} and queue = hop.queue
     order by priority desc, due, id
     limit greatest(0, least(free, :limit)) + 1
 ) as j
@@ -192,11 +192,11 @@ from unnest(:queues) as q (name)
 cross join lateral (
     select id, task, priority, due, held_limit, held_key
     from rota_jobs
-    where queue = q.name and state = 'queued' and worker is null and exists (select 1 from freed)
+    where queue = q.name and {is_ready} and exists (select 1 from freed)
     order by priority desc, due, id
     limit :limit
 ) as j
-where not array[q.name, {all_queues}] && {skipped_queues}
+where {queue_is_open}
 
 -- name: set_start_times
 -- Record reserved start times as the claim times of these jobs: the time by id.

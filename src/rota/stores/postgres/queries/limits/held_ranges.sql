@@ -18,7 +18,7 @@ cross join lateral (select due, id from rota_jobs where {in_held_range} and {is_
 cross join lateral (
     select due
     from rota_jobs
-    where state = 'held' and held_limit = r.name and held_key = r.key and queue = r.queue and priority = r.priority
+    where {is_held_by_r} and queue = r.queue and priority = r.priority
       and due >= head.due and due <= r.last and {is_held_surveyed}
     order by due desc
     limit 1
@@ -37,7 +37,7 @@ task <> all(array(select jsonb_array_elements_text((:skip_held)::jsonb)))
 -- fragment: new_held_ranges
 -- A range for each queue and priority in which one of `partitions` holds jobs, up to `many` per partition.
 select p.name, p.key, r.*, 9223372036854775807 as last
-from (select part ->> 0 as name, part ->> 1 as key from jsonb_array_elements(:partitions) as part) as p
+from ({given_partitions}) as p
 cross join lateral (
     with recursive hop as (
         ({held_in_partition} order by 1, 2 desc, 3, 4 limit 1)
@@ -56,7 +56,7 @@ cross join lateral (
 
 -- fragment: held_in_partition
 -- The index entries of the jobs that the partition `p` holds.
-select queue, priority, due, id from rota_jobs where state = 'held' and held_limit = p.name and held_key = p.key
+select queue, priority, due, id from rota_jobs where {is_held_by_p}
 
 -- fragment: is_unsurveyed_in_ranges
 :held_ranges -> name -> key is null
@@ -82,7 +82,7 @@ where covered is null or last > covered
 
 -- fragment: in_held_range
 -- Whether a job is held in the range `r`.
-state = 'held' and held_limit = r.name and held_key = r.key and queue = r.queue and priority = r.priority
+{is_held_by_r} and queue = r.queue and priority = r.priority
 and (due, id) >= (r.due, r.id) and due <= r.last
 
 -- fragment: successors_in_ranges

@@ -4,13 +4,7 @@
 -- null if the partition holds no jobs. `rota_places` has the stored permits.
 --
 -- `offset 0` keeps the planner from flattening a subquery into a join. `(select true from …)` is an `exists` that stays one
--- index lookup per row; it is null if there is no match. `not array[queue, {all_queues}] && {skipped_queues}` means that
--- neither this queue nor all queues are paused.
-
--- name: any_partition_due
--- Whether a partition is due for a recheck by this worker. The worker must know the partition's limit, or the task of one of
--- the partition's held jobs.
-select 1 from rota_rooms as r where {partition_is_due} limit 1
+-- index lookup per row; it is null if there is no match.
 
 -- name: due_partitions
 -- The partitions that `any_partition_due` finds, locked. Those that are already locked are skipped.
@@ -26,12 +20,12 @@ with listed as (
     cross join lateral (
         select {candidate_columns}, held_limit, held_key
         from rota_jobs
-        where queue = q.name and state = 'queued' and worker is null
+        where queue = q.name and {is_ready}
         order by priority desc, due, id
         limit :limit
         for update skip locked
     ) as first
-    where not array[q.name, {all_queues}] && {skipped_queues}
+    where {queue_is_open}
     order by first.priority desc, first.due, first.id
     limit :limit
 )
@@ -41,16 +35,20 @@ with listed as (
 -- Always true. It has the side effect of setting a lock timeout for the transaction, unless one is set.
 (select case current_setting('lock_timeout') when '0' then set_config('lock_timeout', '20s', true) else '' end) is not null
 
+-- fragment: partitions_in_lock_order
+-- The given partitions, sorted so that transactions cannot deadlock when they lock them.
+select part ->> 0, part ->> 1
+from jsonb_array_elements(:partitions) as part
+where {set_partition_lock_timeout}
+order by 1, 2
+
 -- name: lock_partitions
 -- Lock these partitions in sorted order, creating missing ones: [name, key, …]. `do update … where false` locks an existing row
 -- without changing it. Unless a lock timeout is already set, the query sets one that is longer than the idle timeout. Without a
 -- lock timeout, workers that wait for a frozen worker could use up a pooler's connections, and leave none with which to
 -- terminate the frozen worker's session.
 insert into rota_rooms (name, key)
-select part ->> 0, part ->> 1
-from jsonb_array_elements(:partitions) as part
-where {set_partition_lock_timeout}
-order by 1, 2
+{partitions_in_lock_order}
 on conflict (name, key) do update set name = excluded.name where false
 
 -- fragment: asked_partition.name
@@ -83,7 +81,7 @@ cross join lateral (
            bool_or(recorded.adopted and recorded.running > 0) as adopted
     from (
         select id, adopted, newest,
-               (select count(({permit_job})) from jsonb_each_text(jobs) as permit (job, claim)) as running
+               {permits_in_use} as running
         from {permit_rows}
         where p.taken > {asked_partition.threshold}
         offset 0
@@ -156,10 +154,7 @@ returning queue, task
 -- than that claim. The lock timeout is as in `lock_partitions`.
 with opened as (
     insert into rota_rooms (name, key)
-    select part ->> 0, part ->> 1
-    from jsonb_array_elements(:partitions) as part
-    where {set_partition_lock_timeout}
-    order by 1, 2
+    {partitions_in_lock_order}
     on conflict (name, key) do update set look_at = :now where rota_rooms.look_at > :now
     returning look_at
 )
@@ -217,21 +212,6 @@ with holding as materialized (
     select name, key from rota_rooms where look_at > :now order by name, key for update
 )
 update rota_rooms as r set look_at = :now from holding where r.name = holding.name and r.key = holding.key
-
--- name: partition_stats
--- Each partition that has running or held jobs, a last start or a cooldown.
-select * from (
-    select name, key,
-           (select count(({permit_job}))
-            from rota_places as p
-            cross join lateral jsonb_each_text(p.jobs) as permit (job, claim)
-            where p.name = r.name and p.key = r.key) as running,
-           (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
-           started_at, closed_until, used, wanted
-    from rota_rooms as r
-) as known
-where running > 0 or held > 0 or started_at is not null or closed_until is not null
-order by name, key
 
 -- name: idle_partitions
 -- Partitions that are no longer in use.

@@ -14,7 +14,7 @@ select 1
 from json_each(:queues) as q
 where {has_long_backlog} or exists (
     select 1 from rota_jobs
-    where queue = q.value and state = 'queued' and worker is null
+    where queue = q.value and {is_ready}
       and (queue, task) not in ({skipped_tasks})
 )
 limit 1
@@ -27,7 +27,7 @@ from (
     from json_each(:queues) as q cross join rota_jobs as j
     where j.rowid in (
         select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
+        where queue = q.value and {is_ready}
           and (queue, task) not in ({skipped_tasks})
         order by priority desc, due, id
         limit :limit
@@ -41,7 +41,7 @@ exists (select 1 from sqlite_master where name = 'rota_jobs_ready_by_task')
 
 -- fragment: has_long_backlog
 -- Whether more than `max_skipped` jobs are queued. The offset avoids counting them all.
-exists (select 1 from rota_jobs where state = 'queued' and worker is null limit 1 offset {max_skipped})
+exists (select 1 from rota_jobs where {is_ready} limit 1 offset {max_skipped})
 
 -- fragment: has_unneeded_task_index
 {has_task_index} and not {has_long_backlog}

@@ -4,14 +4,13 @@
 -- Those of these partitions that hold jobs: [name, key, …]. A partition has a recheck time, `look_at`, only while it holds
 -- jobs.
 select r.name, r.key
-from json_each(:partitions) as o
-cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
+from {asked_partitions}
 where r.look_at is not null
 
 -- name: first_waiting
 -- The first held jobs per queue of these partitions, [name, key], and the first queued jobs of these queues.
 -- The priority is negated, so that sorting the rows gives the claim order.
-with recursive hop (name, key, queue) as ({held_queues})
+{held_queues}
 select json_group_array(json_array(-priority, due, id, task, queue, held_limit, held_key, state = 'held')) as packed
 from rota_jobs
 where rowid in (
@@ -21,7 +20,7 @@ where rowid in (
       and j.rowid in (
           select rowid
           from rota_jobs
-          where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
+          where {is_held_by_hop} and queue = hop.queue
           order by priority desc, due, id
           limit :many
       )
@@ -30,7 +29,7 @@ where rowid in (
     from json_each(:queues) as q cross join rota_jobs as j
     where j.rowid in (
         select rowid from rota_jobs
-        where queue = q.value and state = 'queued' and worker is null
+        where queue = q.value and {is_ready}
         order by priority desc, due, id
         limit :limit
     )

@@ -21,10 +21,6 @@ select json_group_array(json_array({claimed_columns}, held_limit, held_key)) as 
 from rota_jobs
 where rowid in :rowids
 
--- name: any_partition_due
--- Whether any partition is due for a recheck by this worker.
-select 1 from rota_rooms as r where {partition_is_due} limit 1
-
 -- name: due_partitions
 -- The partitions that `any_partition_due` finds.
 select name, key from rota_rooms as r where {partition_is_due} order by look_at limit :limit
@@ -47,6 +43,11 @@ json_extract(o.value, '$[1]')
 -- fragment: asked_partition.threshold
 json_extract(o.value, '$[2]')
 
+-- fragment: asked_partitions
+-- Each entry `o` of `:partitions`, with its row `r`.
+json_each(:partitions) as o
+cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
+
 -- name: partition_usage
 -- The state of these partitions, each given as [name, key, threshold].
 -- `part` has a row for each partition. Its `taken` is the sum over the partition's permit rows, so it includes the permits of
@@ -57,8 +58,7 @@ with part as materialized (
     select r.name, r.key, r.started_at, r.closed_until, r.opens_at, r.look_at, r.used, r.wanted, {key_size} as key_size,
            {asked_partition.threshold} as threshold,
            (select coalesce(sum(taken), 0) from rota_places where name = r.name and key = r.key) as taken
-    from json_each(:partitions) as o
-    cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
+    from {asked_partitions}
 ), recorded as materialized (
     select part.*, p.id as permit_row, p.adopted,
            (select count(({permit_job})) from json_each(p.jobs) as permit) as running
@@ -152,7 +152,7 @@ set started_at = coalesce(excluded.started_at, started_at), keep_until = coalesc
 -- Requeue the first `:many` held jobs in each queue of these partitions, and return each job's queue and task. A partition is
 -- given as [name, key]. `:skip` is a list of tasks whose jobs stay held. If `:worker` is not null, the jobs of the tasks that
 -- this worker does not know stay held too.
-with recursive hop (name, key, queue) as ({held_queues})
+{held_queues}
 update rota_jobs
 set state = 'queued'
 where rowid in (
@@ -162,8 +162,8 @@ where rowid in (
       and j.rowid in (
           select rowid
           from rota_jobs
-          where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue
-            and (:worker is null or task in (select value from json_each((select tasks from rota_workers where id = :worker))))
+          where {is_held_by_hop} and queue = hop.queue
+            and (:worker is null or task in ({tasks_of_worker}))
             and {is_not_skipped}
           order by priority desc, due, id
           limit :many
@@ -217,25 +217,9 @@ update rota_rooms
 set look_at = :now
 where rowid in (
     select r.rowid
-    from json_each(:partitions) as o
-    cross join rota_rooms as r on r.name = {asked_partition.name} and r.key = {asked_partition.key}
+    from {asked_partitions}
     where r.look_at > :now
 )
-
--- name: partition_stats
--- Each partition that has running or held jobs, a last start or a cooldown.
-select * from (
-    select name, key,
-           (select count(({permit_job}))
-            from rota_places as p
-            cross join json_each(p.jobs) as permit
-            where p.name = r.name and p.key = r.key) as running,
-           (select count(*) from rota_jobs where state = 'held' and held_limit = r.name and held_key = r.key) as held,
-           started_at, closed_until, used, wanted
-    from rota_rooms as r
-) as known
-where running > 0 or held > 0 or started_at is not null or closed_until is not null
-order by name, key
 
 -- name: idle_partitions
 -- Partitions that are no longer in use.

@@ -56,14 +56,14 @@ where j.rowid in (
 
 -- name: release_held_by_task
 -- Like `release_held` without a `worker`, using the index of held jobs by task.
-with recursive hop (name, key, queue) as ({held_queues}),
+{held_queues},
 lane (name, key, queue, task) as ({held_lanes}),
 ranked as ({ranked_held_jobs})
 update rota_jobs set state = 'queued' where id in (select id from ranked where position <= :many) returning queue, task
 
 -- name: first_held_jobs_by_task
 -- Like `first_held_jobs`, using the index of held jobs by task.
-with recursive hop (name, key, queue) as ({held_queues}),
+{held_queues},
 lane (name, key, queue, task) as ({held_lanes}),
 ranked as ({ranked_held_jobs})
 select json_group_array(json_array(name, key, queue, priority, coalesce(fair, ''), due, id)) as packed

@@ -30,14 +30,14 @@ select json_group_array(rowid) from rota_jobs where id in :ids
 
 -- name: first_held_jobs
 -- The jobs that `release_held` would requeue, as [name, key, queue, priority, fairness key, due, id].
-with recursive hop (name, key, queue) as ({held_queues})
+{held_queues}
 select json_group_array(json_array(hop.name, hop.key, j.queue, j.priority, coalesce(j.fair, ''), j.due, j.id)) as packed
 from hop cross join rota_jobs as j
 where hop.queue is not null
   and j.rowid in (
       select rowid
       from rota_jobs
-      where state = 'held' and held_limit = hop.name and held_key = hop.key and queue = hop.queue and {is_not_skipped}
+      where {is_held_by_hop} and queue = hop.queue and {is_not_skipped}
       order by priority desc, due, id
       limit :many
   )
