@@ -6,10 +6,7 @@
 
 local transition, ids, only, fresh, last = unpack(input, 2, 6)
 
-local allowed = {}
-for _, state in ipairs(only or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'}) do
-  allowed[state] = true
-end
+local allowed = set_of(only or {'scheduled', 'queued', 'held', 'running', 'succeeded', 'failed', 'cancelled'})
 -- A running job can be cancelled, but not retried or deleted.
 if transition ~= 'cancel' then allowed.running = nil end
 

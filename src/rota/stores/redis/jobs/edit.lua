@@ -6,8 +6,7 @@
 
 local ids, only, priority, queue, run_at, delay, exact = unpack(input, 2, 8)
 
-local allowed = {}
-for _, state in ipairs(only or {'scheduled', 'queued', 'held'}) do allowed[state] = true end
+local allowed = set_of(only or {'scheduled', 'queued', 'held'})
 
 -- A held job is requeued so that admission sees its new values. A job that becomes scheduled loses its partition.
 local function edit(id, job)
@@ -37,7 +36,7 @@ fetch(ids)
 for _, id in ipairs(ids) do
   local job = load(id)
   local before = job and job[STATE] or nil
-  if before and allowed[before] and before ~= 'running' and not FINAL[before] then edit(id, job) end
+  if before and allowed[before] and is_waiting(job) then edit(id, job) end
   reply[#reply + 1] = record(before, job and job[STATE] or nil)
 end
 return done(list(reply))

@@ -5,7 +5,7 @@
 local id, expected, args = unpack(input, 2, 4)
 local job = load(id)
 if not job or (job[STATE] ~= 'failed' and job[STATE] ~= 'cancelled') then return done(pack(false)) end
-local stored = job[ARGS] == true and call('HGET', texts_key(id), ARGS) or job[ARGS]
+local stored = text_of(id, job, ARGS)
 if stored ~= expected and stored ~= args then return done(pack(false)) end
 set_text(id, job, ARGS, args)
 save(id, job)

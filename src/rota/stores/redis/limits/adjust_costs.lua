@@ -31,7 +31,7 @@ for number, change in ipairs(changes) do
   elseif (status.closed or now) <= now then
     -- There is no cooldown, so extra units are granted as far as they are free now. `at` may be a reserved start in the future,
     -- and the units that are replenished until then are not free yet.
-    local free_units = math.floor(Limits.burst(size) - used - Limits.replenished(size, at - now))
+    local free_units = math.floor(size[BURST] - used - Limits.replenished(size, at - now))
     granted[number] = math.max(0, math.min(units, free_units))
   end
   if is_refund or granted[number] > 0 then

@@ -5,14 +5,12 @@
 local id, name = unpack(input, 2, 3)
 
 -- Link 0 of a name is the job's wait, and link 1 is the signal. A signal is early if its wait has not begun.
-local function has(link_name, n) return call('HEXISTS', Links.key(id), Links.field(link_name, n)) == 1 end
-
-if has(name, 0) or has(name, 1) then return done(record(false, 0)) end
+if Links.has(id, name, 0) or Links.has(id, name, 1) then return done(record(false, 0)) end
 local ending = SIGNAL .. '\0last'
 local bytes = 0
 for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
-  if field:sub(-#ending) == ending and not has(Links.name(field), 0) then
-    local signal = Links.load(id, Links.field(Links.name(field), 1))
+  if field:sub(-#ending) == ending and not Links.has(id, Links.name(field), 0) then
+    local signal = Links.find(id, Links.name(field), 1)
     if signal and signal[LINK_RESULT] then bytes = bytes + #signal[LINK_RESULT] end
   end
 end

@@ -8,7 +8,7 @@ local reply = {}
 for _, name in ipairs(names) do
   local first, last = unpack(call('HMGET', Links.counts_key(id), name .. '\0first', name .. '\0last'))
   for n = tonumber(first) or 1, tonumber(last) or 0 do
-    local link = Links.load(id, Links.field(name, n))
+    local link = Links.find(id, name, n)
     if link then
       reply[#reply + 1] = record(name, n, link[OUTCOME], link[LINK_RESULT], Links.arrival(link))
       break

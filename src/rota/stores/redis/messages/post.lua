@@ -5,6 +5,6 @@
 local id, inbox, value, max_size, posted = unpack(input, 2, 6)
 
 local job = load(id)
-if job and posted and Links.load(id, Links.field(posted, 1)) then return done(record('duplicate', job[STATE])) end
+if job and posted and Links.find(id, posted, 1) then return done(record('duplicate', job[STATE])) end
 if not job or FINAL[job[STATE]] then return done(array(2) .. pack(nil, job and job[STATE])) end
 return done(record(Messages.append(id, job, inbox, value, max_size, posted), job[STATE]))

@@ -10,7 +10,7 @@ local keeps = keep and job and FINAL[job[STATE]] and job[STATE] ~= 'succeeded'
 if not job or (FINAL[job[STATE]] and not keeps) then return done(record(false, job and job[STATE])) end
 local step = name:sub(1, -#SIGNAL - 1)
 -- Link 1 of the name is the signal, or the timeout of the wait.
-local earlier = Links.load(id, Links.field(name, 1))
+local earlier = Links.find(id, name, 1)
 if earlier then
   -- A signal that is kept for a retry replaces a timeout that the job did not catch, or a signal that it rejected.
   local uncaught = earlier[OUTCOME] ~= 'succeeded' and not Dependencies.has_mark(id, step .. CAUGHT)

@@ -4,15 +4,13 @@
 
 local ids = input[2]
 
-if (tonumber(call('HGET', VERSION, 'needs')) or 1) < SIGNALS_VERSION then return done(NIL) end
-
-local function has_link(id, name, n) return call('HEXISTS', Links.key(id), Links.field(name, n)) == 1 end
+if required_version() < SIGNALS_VERSION then return done(NIL) end
 
 -- A job adds a mark whenever it cancels a wait or calls it again, so an odd number of marks means that the wait is cancelled.
 -- See `rota.rules.steps.names.cancel_mark`.
 local function is_cancelled(id, name)
   local marks = 0
-  while has_link(id, '\31seen\31' .. name .. '\31' .. marks, 0) do marks = marks + 1 end
+  while Links.has(id, '\31seen\31' .. name .. '\31' .. marks, 0) do marks = marks + 1 end
   return marks % 2 == 1
 end
 
@@ -27,14 +25,13 @@ for _, id in ipairs(ids) do
   local packed = job_cache[id]
   local job = packed and may_listen(packed) and load(id)
   if job and job[LISTENING] and job[STATE] == 'scheduled' then
-    local last_attempt = call('LRANGE', attempts_key(id), -1, -1)[1]
-    local since = last_attempt and cmsgpack.unpack(last_attempt)[ATTEMPT_ENDED_AT] or job[CREATED]
+    local since = last_attempt(id)[ATTEMPT_ENDED_AT] or job[CREATED]
     local due = job[DUE] < NEVER and job[DUE] or nil
     for _, field in ipairs(call('HKEYS', Links.counts_key(id))) do
       local name = field:sub(-#ending) == ending and Links.name(field)
       -- Link 0 is the wait, and link 1 its signal.
-      if name and has_link(id, name, 0) and not has_link(id, name, 1) and not is_cancelled(id, name) then
-        local saved = Links.load(id, Links.field(name, 0))[LINK_RESULT]
+      if name and Links.has(id, name, 0) and not Links.has(id, name, 1) and not is_cancelled(id, name) then
+        local saved = Links.find(id, name, 0)[LINK_RESULT]
         reply[#reply + 1] = record(id, job[TASK], job[QUEUE], name, saved, since, due)
       end
     end

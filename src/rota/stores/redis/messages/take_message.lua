@@ -19,13 +19,13 @@ local function remove_envelope(n)
 end
 
 local job = load(id)
-if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
+if not is_current_claim(job, worker, claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 -- Link 1 of a wait is its signal or its timeout.
-if Links.load(id, Links.field(wait, 1)) then return done(pack('saved')) end
+if Links.find(id, wait, 1) then return done(pack('saved')) end
 local first, last = unpack(call('HMGET', counts, inbox .. '\0first', inbox .. '\0last'))
 for n = tonumber(first) or 1, tonumber(last) or 0 do
-  local message = Links.load(id, Links.field(inbox, n))
+  local message = Links.find(id, inbox, n)
   if message then
     Links.add(id, wait, 1, message)
     Links.remove(id, Links.field(inbox, n), message)

@@ -42,7 +42,7 @@ local function repair_job(id, job, packed)
   end
 end
 
-local ids = call('ZRANGEBYLEX', ALL, after and '(' .. after or '-', '+', 'LIMIT', 0, scan_count)
+local ids = ids_after(after, scan_count)
 local missing = 0
 fetch(ids)
 for _, id in ipairs(ids) do

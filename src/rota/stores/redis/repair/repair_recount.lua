@@ -5,32 +5,19 @@
 
 local kind, name, cursor, scan_count, latest = unpack(input, 2, 6)
 local next_cursor, members = unpack(call(kind, base .. ':' .. name, cursor, 'COUNT', scan_count))
-local groups, reply = {}, {}
-
-local function count_in(packed)
-  local task, queue = group_of(packed)
-  local group = groups[queue .. '\0' .. task] or {queue = queue, task = task, jobs = 0}
-  group.jobs = group.jobs + 1
-  groups[queue .. '\0' .. task] = group
-end
-
+local ids = {}
 if kind == 'HSCAN' then
   for at = 1, #members, 2 do
     -- A running hash stores the whole job under its id, so `load` can take the job from the cache.
     job_cache[members[at]] = members[at + 1]
-    local job, packed = load(members[at])
-    if job[CLAIMED] <= latest then count_in(packed) end
+    local job = load(members[at])
+    if job[CLAIMED] <= latest then ids[#ids + 1] = members[at] end
   end
 else
-  local ids = {}
   for at = 1, #members, 2 do
     -- The score is a due time or a finish time. A scheduled job's due time does not show when it entered the index.
     if name == 'scheduled' or tonumber(members[at + 1]) <= latest then ids[#ids + 1] = members[at] end
   end
   fetch(ids)
-  for _, id in ipairs(ids) do
-    if job_cache[id] then count_in(job_cache[id]) end
-  end
 end
-for _, group in pairs(groups) do reply[#reply + 1] = record(group.queue, group.task, group.jobs) end
-return done(array(2) .. pack(next_cursor) .. list(reply))
+return done(array(2) .. pack(next_cursor) .. count_by_group(ids))

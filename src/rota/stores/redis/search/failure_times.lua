@@ -4,10 +4,7 @@
 local ids = input[2]
 local reply = {}
 for _, id in ipairs(ids) do
-  local last = call('LRANGE', attempts_key(id), -1, -1)[1]
-  if last then
-    local _, _, _, ended_at = unpack(cmsgpack.unpack(last), 1, 4)
-    reply[#reply + 1] = record(id, ended_at)
-  end
+  local ended_at = last_attempt(id)[ATTEMPT_ENDED_AT]
+  if ended_at then reply[#reply + 1] = record(id, ended_at) end
 end
 return done(list(reply))

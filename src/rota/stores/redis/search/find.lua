@@ -10,8 +10,7 @@ local states, _, task, key = unpack(filter, 1, 4)
 -- Add the jobs in the key's debounce set to `ids`, and keep the newest `scan_count`. A worker of release 0.6.0 removes a
 -- debounced job from the key index when it claims the job. The debounce set still has such a job, unless the job has succeeded.
 local function with_debounced(ids)
-  local is_listed = {}
-  for _, id in ipairs(ids) do is_listed[id] = true end
+  local is_listed = set_of(ids)
   for _, id in ipairs(call('SMEMBERS', Debounce.set_key({[TASK] = task, [DEBOUNCE_KEY] = key}))) do
     if not is_listed[id] and (not before or id < before) then ids[#ids + 1] = id end
   end

@@ -53,7 +53,7 @@ end
 
 local function take_waitlists(kind, names)
   for _, name in ipairs(names) do
-    for _, priority in ipairs(call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1)) do
+    for _, priority in ipairs(priorities_of(kind, name)) do
       take(call('ZRANGE', base .. ':' .. kind .. ':' .. priority .. ':' .. name, 0, -1))
     end
   end

@@ -17,9 +17,9 @@ local reply = {}
 fetch_intact(ids)
 for _, id in ipairs(ids) do
   local job = load_if_selected(id)
-  if job and job[STATE] ~= 'running' and not FINAL[job[STATE]] and is_attempted(id, job) then
-    local last = call('LRANGE', attempts_key(id), -1, -1)[1]
-    local _, _, _, ended_at, _, _, kind = unpack(last and cmsgpack.unpack(last) or {}, 1, 7)
+  if job and is_waiting(job) and is_attempted(id, job) then
+    local last = last_attempt(id)
+    local ended_at, kind = last[ATTEMPT_ENDED_AT], last[ATTEMPT_ERROR_TYPE]
     if (kind or '') ~= '' then
       reply[#reply + 1] = record(id, job[TASK], job[QUEUE], ended_at, kind, short_reason(id, job, max_bytes))
     end

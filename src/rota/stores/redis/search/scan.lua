@@ -4,7 +4,7 @@
 -- must not be combined with `ids`. Returns the ids examined and the ids that match.
 
 local filter, start, scan_count, ids, oldest_first = unpack(input, 2, 6)
-if oldest_first then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
+if oldest_first then ids = ids_after(start, scan_count) end
 ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
 local matches, found = matching(filter), {}
 fetch_intact(ids)

@@ -7,7 +7,7 @@
 local MAX_TEXT_BYTES = 500000
 
 local filter, start, scan_count, ids, oldest_first, patterns, keeps_escaped = unpack(input, 2, 8)
-if oldest_first and not ids then ids = call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, scan_count) end
+if oldest_first and not ids then ids = ids_after(start, scan_count) end
 ids = ids or call('ZREVRANGEBYLEX', ALL, start and '(' .. start or '+', '-', 'LIMIT', 0, scan_count)
 local matches = matching(filter)
 local found, examined, bytes = {}, 0, 0

@@ -4,6 +4,6 @@
 local kind, names = input[2], input[3]
 local priorities = {}
 for number, name in ipairs(names) do
-  priorities[number] = call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1)
+  priorities[number] = priorities_of(kind, name)
 end
 return done(pack(priorities))

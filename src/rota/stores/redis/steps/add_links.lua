@@ -7,12 +7,12 @@ local worker, id, claim, links, known = unpack(input, 2, 6)
 stretch_memory_limit()
 
 local job = load(id)
-if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
+if not is_current_claim(job, worker, claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 require_version(SIGNALS_VERSION)
 for _, each in ipairs(links) do
   local name, n, outcome, result = unpack(each, 1, 4)
-  if call('HEXISTS', Links.key(id), Links.field(name, n)) == 0 then
+  if not Links.has(id, name, n) then
     Links.add(id, name, n, {nil, false, false, outcome, result})
   end
 end

@@ -5,7 +5,7 @@
 local worker, id, claim, version = unpack(input, 2, 5)
 
 local job = load(id)
-if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack(nil)) end
+if not is_current_claim(job, worker, claim) then return done(pack(nil)) end
 if not job[TASK_VERSION] then
   require_version(TASK_VERSIONS_VERSION)
   job[TASK_VERSION] = version

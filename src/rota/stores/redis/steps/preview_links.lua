@@ -6,7 +6,7 @@ local id, places, bytes = unpack(input, 2, 4)
 local reply = {}
 for at, place in ipairs(places) do
   local name, n = place[1], place[2]
-  local link = Links.load(id, Links.field(name, n))
+  local link = Links.find(id, name, n)
   if link then
     local result = link[LINK_RESULT]
     if type(result) == 'table' then -- a shared result, which the link names by its digest

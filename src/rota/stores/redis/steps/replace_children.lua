@@ -5,11 +5,11 @@
 local worker, id, claim, name, children = unpack(input, 2, 6)
 
 local job = load(id)
-if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack(false)) end
+if not is_current_claim(job, worker, claim) then return done(pack(false)) end
 local last = call('HGET', Links.counts_key(id), name .. '\0last')
 for _, each in ipairs(children) do
   local n, child = unpack(each)
-  local link = Links.load(id, Links.field(name, n))
+  local link = Links.find(id, name, n)
   if link and link[OUTCOME] == 'cancelled' and link[LINK_REASON] == MISSING then
     Links.remove(id, Links.field(name, n), link)
     add_one(child)

@@ -4,7 +4,7 @@
 local worker, id, claim = unpack(input, 2, 4)
 
 local job = load(id)
-if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
+if is_current_claim(job, worker, claim) then
   job[EXCUSED] = claim - 1
   job[LOSSES], job[SPARED] = nil, nil
   save(id, job)

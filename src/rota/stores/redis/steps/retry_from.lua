@@ -9,13 +9,9 @@ local id, only, claim, names, items, signals = unpack(input, 2, 7)
 local job = load(id)
 if job and job[CLAIM] ~= claim then return done(pack(nil)) end
 local before = job and job[STATE] or nil
-local allowed = not only
-for _, state in ipairs(only or {}) do
-  if state == before then allowed = true end
-end
+local allowed = not only or set_of(only)[before]
 if job and allowed and before ~= 'running' then
-  local restart = {names = {}, items = items, signals = signals}
-  for _, name in ipairs(names) do restart.names[name] = true end
+  local restart = {names = set_of(names), items = items, signals = signals}
   retry_job(id, job, false, restart)
   job = load(id)
 end

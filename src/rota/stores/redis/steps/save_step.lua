@@ -10,18 +10,18 @@ local worker, id, claim, name, result, children, offset, known, first_child = un
 if #children == 0 then stretch_memory_limit() end
 
 local job = load(id)
-if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then return done(pack('lost')) end
+if not is_current_claim(job, worker, claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 if offset == 0 then
-  local saved = Links.load(id, Links.field(name, 0))
+  local saved = Links.find(id, name, 0)
   if saved then return done(pack(saved[LINK_RESULT] == result and 'saved' or 'diverged')) end
   require_version(WORKFLOWS_VERSION)
   Links.add(id, name, 0, {nil, false, false, 'succeeded', result})
 else
   -- A later call adds its children only if the first call saved this step, and if these children have not been added before.
-  local first = Links.load(id, Links.field(name, 1))
+  local first = Links.find(id, name, 1)
   local is_same_step = first and first[PARENT] == first_child
-  if not is_same_step or Links.load(id, Links.field(name, offset + 1)) then return done(pack('saved')) end
+  if not is_same_step or Links.find(id, name, offset + 1) then return done(pack('saved')) end
 end
 -- The job has started, so it can no longer expire.
 job[LINKED], job[EXPIRES] = true, nil

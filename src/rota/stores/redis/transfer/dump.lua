@@ -5,7 +5,7 @@
 
 local after, limit, max_bytes = input[2], input[3], input[4]
 local reply, bytes = {}, 0
-local ids = call('ZRANGEBYLEX', ALL, after and '(' .. after or '-', '+', 'LIMIT', 0, limit)
+local ids = ids_after(after, limit)
 fetch(ids)
 for _, id in ipairs(ids) do
   local job, packed = load(id)

@@ -23,7 +23,7 @@ if row then
   for _, report in ipairs(reports) do
     local id, claim, progress = report[1], report[2], report[3]
     local job = load(id)
-    if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then
+    if not is_current_claim(job, worker, claim) then
       if not job then drop_missing_running(worker, id) end
       lost[#lost + 1] = id
     else

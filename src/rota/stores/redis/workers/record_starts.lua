@@ -10,7 +10,7 @@ fetch(ids)
 for number, start in ipairs(starts) do
   local id, claim, at_most_once = unpack(start)
   local job = load(id)
-  if not (job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim) then
+  if not is_current_claim(job, worker, claim) then
     results[number] = 'lost'
   -- AT_MOST_ONCE is set by a recorded start. A start under the same claim is a resent request, and any other is a second run.
   elseif job[AT_MOST_ONCE] then

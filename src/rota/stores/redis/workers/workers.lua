@@ -13,18 +13,18 @@ for at = 1, #rows, 2 do
     .. rows[at + 1]
     .. pack(lease_until)
     .. pack(call('SISMEMBER', IDLE_WORKERS, worker) == 1)
-    .. (call('HGET', WORKER_LIMITS, worker) or pack(nil))
+    .. (call('HGET', WORKER_LIMITS, worker) or NIL)
     .. pack(call('HEXISTS', WORKER_STARTS, worker) == 1)
     .. (call('HGET', WORKER_EXCLUSIONS, worker) or array(0))
-    .. (call('HGET', WORKER_TASK_VERSIONS, worker) or pack(nil))
-    .. (call('HGET', WORKER_FAULTS, worker) or pack(nil))
+    .. (call('HGET', WORKER_TASK_VERSIONS, worker) or NIL)
+    .. (call('HGET', WORKER_FAULTS, worker) or NIL)
     .. (call('HGET', WORKER_RETENTIONS, worker) or pack('{}'))
     .. record(
       call('HEXISTS', WORKER_TAKES_REQUESTS, worker) == 1,
       call('HGET', WORKER_REQUESTS, worker) or nil,
       call('HEXISTS', QUIET_WORKERS, worker) == 1
     )
-    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or pack(nil))
-    .. (call('HGET', WORKER_SUPERVISORS, worker) or pack(nil))
+    .. (call('HGET', WORKER_QUEUE_SLOTS, worker) or NIL)
+    .. (call('HGET', WORKER_SUPERVISORS, worker) or NIL)
 end
 return done(list(reply))

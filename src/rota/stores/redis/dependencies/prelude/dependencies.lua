@@ -153,7 +153,7 @@ local LEADS_TO_ONCE = '\31once\0311'
 
 -- Return whether a job has the mark with this name. A mark is stored as link 0 or as link 1.
 function Dependencies.has_mark(id, name)
-  return call('HEXISTS', Links.key(id), Links.field(name, 0)) == 1 or call('HEXISTS', Links.key(id), Links.field(name, 1)) == 1
+  return Links.has(id, name, 0) or Links.has(id, name, 1)
 end
 
 -- Call this when a job that runs at most once starts. The gather that enqueued the job gets the mark RUNS_ONCE. The loop then
@@ -168,7 +168,7 @@ function Dependencies.mark_gathers(child)
       local id, field = Links.split_follower(member)
       local name = Links.name(field)
       -- A link with a name belongs to a gather of the job `id`. That job is the `child` of the next round.
-      if name ~= '' and not Links.load(id, Links.field(name .. mark, 1)) then
+      if name ~= '' and not Links.find(id, name .. mark, 1) then
         Links.add(id, name .. mark, 1, {nil, false, false, 'succeeded'})
         child = id
       end
@@ -207,9 +207,9 @@ end
 -- stays if link 1 is a signal that came, or if the task caught the timeout's error. `tag` is the suffix of the wait's name.
 -- Returns whether the wait was deleted.
 function Dependencies.drop_wait(id, name, tag)
-  local signal = Links.load(id, Links.field(name, 1))
+  local signal = Links.find(id, name, 1)
   if signal and signal[OUTCOME] == 'succeeded' then return false end
-  if Links.load(id, Links.field(name:sub(1, -#tag - 1) .. CAUGHT, 0)) then return false end
+  if Links.find(id, name:sub(1, -#tag - 1) .. CAUGHT, 0) then return false end
   Dependencies.delete_named(id, name)
   return true
 end
@@ -255,7 +255,7 @@ local reopened_links = {}
 function Dependencies.reopen_link(id, job, field, link)
   local name = Links.name(field)
   local is_child = name ~= ''
-  local was_caught = link[OUTCOME] and call('HEXISTS', Links.key(id), Links.field(name .. CAUGHT, 0)) == 1
+  local was_caught = link[OUTCOME] and Links.has(id, name .. CAUGHT, 0)
   if was_caught then return false end
   if not is_child then Dependencies.follow_newest(id, field, link) end
   -- Whether this retry may retry the child too.

@@ -123,6 +123,11 @@ function Links.load(id, field)
   return packed and cmsgpack.unpack(packed)
 end
 
+-- Like `Links.load`, by the link's name and number.
+function Links.find(id, name, n) return Links.load(id, Links.field(name, n)) end
+
+function Links.has(id, name, n) return call('HEXISTS', Links.key(id), Links.field(name, n)) == 1 end
+
 function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_record(link, LINK_REASON)) end
 
 -- Return whether a job has each of the `known` links, given as [name, n, outcome, digest of the result]. For an entry without a
@@ -130,7 +135,7 @@ function Links.save(id, field, link) call('HSET', Links.key(id), field, whole_re
 function Links.has_all(id, job, known)
   for _, each in ipairs(known) do
     local name, n, outcome, digest = unpack(each, 1, 4)
-    local link = Links.load(id, Links.field(name, n))
+    local link = Links.find(id, name, n)
     -- The job's version is stored in the job and not as a link, so build the link that stands for it.
     if name == VERSION_LINK and job[TASK_VERSION] then link = {nil, false, false, 'succeeded', job[TASK_VERSION] .. ''} end
     if not link or link[OUTCOME] ~= outcome then return false end

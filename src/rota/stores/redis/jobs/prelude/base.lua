@@ -131,6 +131,13 @@ local function list(packed)
   return array(#packed) .. table.concat(packed)
 end
 
+-- Return a table in which each of these values is a key, with the value `true`.
+local function set_of(values)
+  local set = {}
+  for _, value in ipairs(values) do set[value] = true end
+  return set
+end
+
 -- How many values are passed to `unpack` at once. They must fit on Lua's stack, and the number is even so that pairs stay
 -- together.
 local UNPACK_BATCH = 1000

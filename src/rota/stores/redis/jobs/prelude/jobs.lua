@@ -373,7 +373,7 @@ local function forget_cause(id, claim)
 end
 
 -- Fields of the record of an attempt.
-local ATTEMPT_CLAIM, ATTEMPT_ENDED_AT, ATTEMPT_OUTCOME = 1, 4, 5
+local ATTEMPT_CLAIM, ATTEMPT_ENDED_AT, ATTEMPT_OUTCOME, ATTEMPT_ERROR_TYPE = 1, 4, 5, 7
 
 -- Record the outcome of an unsuccessful attempt. The new record pushes an older one out of the last KEPT_ATTEMPTS records. If
 -- that older record is a snooze or a release, it is deleted.

@@ -25,7 +25,7 @@ local function forget_links(id, job, fresh, restart)
     local kept = {}
     for _, each in ipairs(restart.signals) do
       local old_name, new_name = each[1], each[2]
-      local signal = Links.load(id, Links.field(old_name, 1))
+      local signal = Links.find(id, old_name, 1)
       if signal and signal[OUTCOME] == 'succeeded' and not kept[new_name] then kept[new_name] = signal end
     end
     children = Dependencies.drop_steps(id, job, restart.names)

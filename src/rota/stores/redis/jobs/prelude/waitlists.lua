@@ -10,6 +10,9 @@ local function waitlist_key(kind, name, priority)
   return key
 end
 
+-- Return the priorities that a waitlist has jobs of, lowest first.
+local function priorities_of(kind, name) return call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1) end
+
 local function waitlist_add(kind, name, priority, due, id)
   add(waitlist_key(kind, name, priority), due, id)
 end

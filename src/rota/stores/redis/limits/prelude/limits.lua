@@ -66,8 +66,6 @@ end
 -- Return how many units of a rate are replenished in this time.
 function Limits.replenished(size, time) return math.max(0, time) * size[STARTS] / size[PERIOD] end
 
-function Limits.burst(size) return size[BURST] end
-
 -- Return a rate's last start, or nil. A start that is far later than the time `at` means that the clock was set back, and is
 -- ignored.
 function Limits.last_start(size, status, at)

@@ -11,7 +11,7 @@ local Messages = {}
 -- - If the message was posted to a key, a link that holds the `envelope`.
 -- All three links get the same *arrival*, a timestamp that identifies the message within its job.
 function Messages.append(id, job, inbox, value, max_size, posted, envelope)
-  if posted and Links.load(id, Links.field(posted, 1)) then return 'duplicate' end
+  if posted and Links.find(id, posted, 1) then return 'duplicate' end
   local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last', inbox .. '\0size'))
   if (size or 0) + #value + MESSAGE_SIZE > max_size then return 'full' end
   require_version(SIGNALS_VERSION)

@@ -60,7 +60,7 @@ end
 -- Return the number of jobs in a waitlist, over all priorities. `kind` is 'queued' or 'held'; see `waitlists.lua`.
 local function waitlist_length(kind, name)
   local total = 0
-  for _, priority in ipairs(call('ZRANGE', base .. ':' .. kind .. ':priorities:' .. name, 0, -1)) do
+  for _, priority in ipairs(priorities_of(kind, name)) do
     total = total + call('ZCARD', base .. ':' .. kind .. ':' .. priority .. ':' .. name)
   end
   return total

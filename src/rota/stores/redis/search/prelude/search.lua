@@ -3,14 +3,20 @@
 -- Format a timestamp as an exclusive bound of a score range.
 local function exclusive_bound(timestamp) return string.format('(%.0f', timestamp) end
 
+-- Return up to `limit` job ids in order, after the id `start` (nil to begin).
+local function ids_after(start, limit) return call('ZRANGEBYLEX', ALL, start and '(' .. start or '-', '+', 'LIMIT', 0, limit) end
+
+-- Return the record of a job's last attempt; empty if it has none.
+local function last_attempt(id)
+  local packed = call('LRANGE', attempts_key(id), -1, -1)[1]
+  return packed and cmsgpack.unpack(packed) or {}
+end
+
 -- Whether a job has used an attempt, or waits to retry one of its steps. EXCUSED counts the claims that used no attempt. A
 -- step's retry is recorded as a snooze that leaves a REASON.
 local function is_attempted(id, job)
   if job[CLAIM] > job[EXCUSED] then return true end
-  local last = job[REASON] and call('LRANGE', attempts_key(id), -1, -1)[1]
-  if not last then return false end
-  local _, _, _, _, outcome = unpack(cmsgpack.unpack(last), 1, 5)
-  return outcome == 'snoozed'
+  return job[REASON] and last_attempt(id)[ATTEMPT_OUTCOME] == 'snoozed'
 end
 
 -- Return a function that tests a fetched job against a filter. The function takes an id, and returns the job and its packed
@@ -20,8 +26,7 @@ local function matching(filter)
   local states, queue, task, key, worker, attempted = unpack(filter, 1, 6)
   local needles = {} -- packed values that every matching job contains
   for _, needle in pairs({task = task, queue = queue, worker = worker}) do needles[#needles + 1] = pack(needle) end
-  local allowed = {}
-  for _, state in ipairs(states or {}) do allowed[state] = true end
+  local allowed = set_of(states or {})
   return function(id)
     local packed = job_cache[id]
     if not packed then return nil end
@@ -47,6 +52,21 @@ local function group_of(packed)
   return task, queue
 end
 
+-- Count those of these jobs that are in `job_cache`. Returns a packed list of [queue, task, jobs].
+local function count_by_group(ids)
+  local groups, reply = {}, {}
+  for _, id in ipairs(ids) do
+    if job_cache[id] then
+      local task, queue = group_of(job_cache[id])
+      local name = queue .. '\0' .. task
+      groups[name] = groups[name] or {queue = queue, task = task, jobs = 0}
+      groups[name].jobs = groups[name].jobs + 1
+    end
+  end
+  for _, group in pairs(groups) do reply[#reply + 1] = record(group.queue, group.task, group.jobs) end
+  return list(reply)
+end
+
 -- Whether a fetched job exists, has a task in the set `tasks`, and is in `queue`. A nil `queue` allows any queue. If `tasks` is
 -- nil, every existing job is selected.
 local function is_selected(id, tasks, queue)
@@ -59,8 +79,8 @@ end
 -- Return the workers that may have running jobs: registered workers, imported workers, and workers whose record was deleted but
 -- who still have a lease.
 local function running_workers()
-  local workers, seen = call('HKEYS', WORKERS), {}
-  for _, worker in ipairs(workers) do seen[worker] = true end
+  local workers = call('HKEYS', WORKERS)
+  local seen = set_of(workers)
   for _, others in ipairs({call('SMEMBERS', IMPORTED_WORKERS), call('ZRANGE', LEASES, 0, -1)}) do
     for _, worker in ipairs(others) do
       if not seen[worker] then workers[#workers + 1] = worker end
@@ -72,18 +92,13 @@ end
 
 -- Return the exception type of a job's last recorded attempt; empty if it has none.
 local function last_error_type(id)
-  local attempt = call('LRANGE', attempts_key(id), -1, -1)[1]
-  if not attempt then return '' end
-  local _, _, _, _, _, _, error_type = unpack(cmsgpack.unpack(attempt), 1, 7)
-  return error_type or ''
+  return last_attempt(id)[ATTEMPT_ERROR_TYPE] or ''
 end
 
 -- Return the first `length` bytes of a job's reason, extended to the end of a UTF-8 character. A REASON of `true` means that
 -- the text is stored out of line.
 local function short_reason(id, job, length)
-  local reason = job[REASON]
-  if reason == true then reason = call('HGET', texts_key(id), REASON) end
-  reason = reason or ''
+  local reason = text_of(id, job, REASON) or ''
   -- The bytes from 0x80 to 0xbf continue a character.
   while length < #reason and reason:byte(length + 1) >= 0x80 and reason:byte(length + 1) < 0xc0 do length = length + 1 end
   return reason:sub(1, length)

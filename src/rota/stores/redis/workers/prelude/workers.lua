@@ -42,6 +42,11 @@ local function drop_missing_running(worker, id)
   job_cache[id] = false
 end
 
+-- Return whether a job exists and still runs under this claim of this worker.
+local function is_current_claim(job, worker, claim)
+  return job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim
+end
+
 -- Return the job `id` if this worker is running it. Otherwise the entry in the worker's running hash is stale: remove it and
 -- return nil.
 local function owned(worker, id)
@@ -80,22 +85,13 @@ local function skipping_key(worker) return base .. ':skipped:' .. worker end
 
 -- Delete a worker that has no running jobs left.
 local function delete_worker(worker)
-  call('HDEL', WORKERS, worker)
-  call('HDEL', WORKER_LIMITS, worker)
-  call('HDEL', WORKER_VERSIONS, worker)
-  call('HDEL', WORKER_STARTS, worker)
-  call('HDEL', WORKER_EXCLUSIONS, worker)
-  call('HDEL', WORKER_TASK_VERSIONS, worker)
-  call('HDEL', WORKER_FAULTS, worker)
-  call('HDEL', WORKER_RETENTIONS, worker)
-  call('HDEL', WORKER_TAKES_REQUESTS, worker)
-  call('HDEL', WORKER_REQUESTS, worker)
-  call('HDEL', QUIET_WORKERS, worker)
-  call('HDEL', WORKER_QUEUE_SLOTS, worker)
-  call('HDEL', WORKER_SUPERVISORS, worker)
+  local hashes = {
+    WORKERS, WORKER_LIMITS, WORKER_VERSIONS, WORKER_STARTS, WORKER_EXCLUSIONS, WORKER_TASK_VERSIONS, WORKER_FAULTS,
+    WORKER_RETENTIONS, WORKER_TAKES_REQUESTS, WORKER_REQUESTS, QUIET_WORKERS, WORKER_QUEUE_SLOTS, WORKER_SUPERVISORS, OFFERS,
+  }
+  for _, key in ipairs(hashes) do call('HDEL', key, worker) end
   call('ZREM', LEASES, worker)
   call('SREM', IDLE_WORKERS, worker)
-  call('HDEL', OFFERS, worker)
   call('DEL', skipping_key(worker))
   Partitions.recheck_all()
 end
