@@ -36,7 +36,7 @@ TINY_BYTES = 300
 
 EXEMPT = {
     "a code, a position, or a bound that the system sets": """
-        *_PORT redis/cluster.py:_SLOTS _MAX_NAME_BYTES _IN_ERROR _CREATE_LOCK sqlite/inotify.py:* sqlite/statx.py:*
+        *_PORT redis/cluster.py:_SLOTS _MAX_NAME_BYTES _IN_ERROR _KEY_VALUES_LOCK sqlite/inotify.py:* sqlite/statx.py:*
         _ID _ARGS _CLAIM _PRIORITY _DUE _TEXT _BINARY _NO_MAX_BYTES _NO_LIMIT _ABOVE_MAX_PRIORITY _MAX_EXACT
         base.lua:MAX_ATTEMPTS base.lua:MAX_DUE base.lua:BATCH _STATE _HELD_BY LEGACY_CONTROL _ALWAYS_COUNT
     """,

@@ -25,7 +25,7 @@ from rota.rules.history.series import AUDIT, AUDIT_JOBS, AUDIT_SUBJECTS, positio
 from rota.rules.limits.status import LimitStatus
 from rota.stores.base import Store
 from rota.stores.fallback import extended
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
+from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded, series_table
 
 MAX_LINKED = 100_000
 """The most jobs whose timelines show one change."""
@@ -207,12 +207,12 @@ def _extend(table: SeriesTable, new: AuditRecord, ids: Sequence[str]) -> bool:
 
 
 def _row(record: AuditRecord) -> SeriesRow:
-    return SeriesRow(AUDIT, record.at, json.encode(record).decode())
+    return encoded(AUDIT, record.at, record)
 
 
 def _index_rows(record: AuditRecord, shards: dict[str, list[str]]) -> list[SeriesRow]:
     """Return the record's row for each of these shards and, if it becomes its subject's last record, its copy."""
-    rows = [SeriesRow(series, record.at, json.encode(tails).decode()) for series, tails in shards.items()]
+    rows = [encoded(series, record.at, tails) for series, tails in shards.items()]
     if record.subject and record.action not in _ACTIONS_THAT_KEEP_PAUSE:
         rows.append(SeriesRow(AUDIT_SUBJECTS, position_of(record.subject), _row(record).data))
     return rows

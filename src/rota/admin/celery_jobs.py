@@ -21,7 +21,7 @@ from rota.rules.history.series import CELERY_NOTICES, CELERY_NOTICES_VERSION
 from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.stores.previews import previews, whole_call
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
+from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded
 from rota.tasks.redaction.values import CELERY_ENVELOPE
 
 NOTICE_KEPT: Micros = 30 * 86400 * SECOND
@@ -104,7 +104,7 @@ def leave_notice(
 ) -> None:
     notice = Notice(queue, task, f"notice:{new_id()}", now or store.vitals().now, unregistered)
     save_endings(store, notice, endings)
-    SeriesTable(extended(store)).put(SeriesRow(CELERY_NOTICES, secrets.randbelow(LAST_POSITION), json.encode(notice).decode()))
+    SeriesTable(extended(store)).put(encoded(CELERY_NOTICES, secrets.randbelow(LAST_POSITION), notice))
 
 
 def notices(store: Store) -> tuple[Micros, dict[int, Notice]]:

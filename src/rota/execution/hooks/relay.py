@@ -10,7 +10,7 @@ from __future__ import annotations
 import logging
 from collections.abc import Callable, Container, Sequence
 
-from msgspec import Struct, json
+from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.ids import new_id
@@ -18,7 +18,7 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.model import Lost, State
 from rota.rules.history.series import HOOK_NOTICES, HOOK_NOTICES_VERSION
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
+from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded, series_table
 from rota.tasks.hooks.registry import Hook, Hooks, When
 
 log = logging.getLogger("rota")
@@ -107,7 +107,7 @@ class HookRelay:
             now, rows = table.read([SeriesRange(HOOK_NOTICES_VERSION)], self._now())
             expected, last = _version_in(rows)
             first = max(now, last + 1)
-            put = [SeriesRow(HOOK_NOTICES, first + at, json.encode(notice).decode()) for at, notice in enumerate(notices)]
+            put = [encoded(HOOK_NOTICES, first + at, notice) for at, notice in enumerate(notices)]
             expired = SeriesRange(HOOK_NOTICES, 0, max(0, now - _RETENTION))
             try:
                 if table.swap(expected, _version(put[-1].position), [expired], put):
@@ -141,7 +141,7 @@ def _name(hook: Hook) -> str:
 
 
 def _version(last: int) -> SeriesRow:
-    return SeriesRow(HOOK_NOTICES_VERSION, 0, json.encode((last, new_id())).decode())
+    return encoded(HOOK_NOTICES_VERSION, 0, (last, new_id()))
 
 
 def _version_in(rows: Sequence[SeriesRow]) -> tuple[str | None, int]:

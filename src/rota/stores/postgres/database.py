@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from copy import copy as shallow_copy
 from itertools import chain
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import psycopg
 
@@ -21,7 +21,6 @@ from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect, describe, same_database
 from rota.stores.postgres.indexes import IndexBuilder
-from rota.stores.postgres.key_values import open_key_values
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import Queries
@@ -46,6 +45,7 @@ from rota.stores.sql.insert import (
     resolve_skipped,
     restore_order,
 )
+from rota.stores.sql.key_values import SqlKeyValues, schema
 from rota.stores.sql.migrate import is_compatible, mismatch_error, pending, script
 
 T = TypeVar("T")
@@ -70,6 +70,8 @@ _RESCUE_LOCK_TIMEOUT = "500ms"
 
 _MAX_TRIES = 5
 """How many times a transaction is tried if it keeps hitting deadlocks."""
+_KEY_VALUES_LOCK = 0x726F746163656C
+"""The advisory lock under which the table of `SqlKeyValues` is created."""
 
 
 class PostgresDatabase:
@@ -155,7 +157,20 @@ class PostgresDatabase:
 
     def key_values(self) -> KeyValues:
         self.open()
-        return open_key_values(self._pool, self._queries)
+        table = self._queries.table("rota_celery")
+
+        def run(statement: str, *params: object) -> list[Any]:
+            # psycopg reads % as a placeholder only in a statement that has parameters.
+            escaped_table = table.replace("%", "%%") if params else table
+            statement = statement.replace("?", "%s").replace("rota_celery", escaped_table)
+            with self._pool.session(self._queries, "generic") as session:
+                cursor = session.driver().execute(statement.encode(), params or None, prepare=False)
+                return list(cursor.fetchall()) if cursor.description else []
+
+        [(is_missing,)] = run("select to_regclass(?) is null", table)
+        if is_missing:
+            run("; ".join([f"select pg_advisory_xact_lock({_KEY_VALUES_LOCK})", *schema("bytea")]))
+        return SqlKeyValues(run)
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()

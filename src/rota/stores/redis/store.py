@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from msgspec import json
+from msgspec import json, msgpack
 from msgspec.structs import astuple, replace
 
 from rota._utils.clock import Micros
@@ -275,7 +275,7 @@ class RedisStore(
                 return self._with_causes(id, last), total - len(last)
 
     def set_arguments(self, id: str, expected: str, args: str) -> bool:
-        return transitions.set_arguments(self._ready(), id, expected, args)
+        return msgpack.decode(self._ready().run("set_arguments", records.compact_id(id), expected, args), type=bool)
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()

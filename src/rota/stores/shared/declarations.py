@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from msgspec import json
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -13,7 +12,7 @@ from rota.model import ScheduleKey, WorkerRow
 from rota.model.schedules import Declaration
 from rota.rules.history.series import DECLARATIONS, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+from rota.stores.shared.series import SeriesRow, encoded, series_table
 
 _ROWS = 128
 """The most declarations kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""
@@ -21,7 +20,7 @@ _ROWS = 128
 
 def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Micros) -> SeriesRow:
     declaration = Declaration(replace(worker, tasks=[], limits=None, task_versions={}), now, sorted(schedules))
-    return SeriesRow(DECLARATIONS, position_of(worker.id) % _ROWS, json.encode(declaration).decode())
+    return encoded(DECLARATIONS, position_of(worker.id) % _ROWS, declaration)
 
 
 def declarations(store: Store) -> list[Declaration]:
@@ -29,9 +28,8 @@ def declarations(store: Store) -> list[Declaration]:
     if (table := series_table(store)) is None:
         return []
     try:
-        _, rows = table.read([SeriesRange(DECLARATIONS)])
+        return table.records(DECLARATIONS, Declaration)
     except StoreUnavailable:
         raise
     except StoreError:  # a database role may lack the grant
         return []
-    return [each for _, each in decoded(rows, DECLARATIONS, Declaration)]

@@ -5,14 +5,12 @@ from __future__ import annotations
 import logging
 from collections.abc import Iterable
 
-from msgspec import json
-
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import PauseRow
 from rota.rules.history.series import RESUMED, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, encoded, series_table
 
 log = logging.getLogger("rota")
 
@@ -53,6 +51,6 @@ def record_resume(store: Store, queue: str, now: Micros | None) -> None:
     try:
         present, _ = table.read([], now)
         at = present if pause.until is None else min(present, pause.until)
-        table.put(SeriesRow(RESUMED, position, json.encode((queue, at)).decode()))
+        table.put(encoded(RESUMED, position, (queue, at)))
     except StoreError as error:  # a full store must still resume its queues, and `resume` reports an outage itself
         log.debug("cannot record that queue %r is resumed: %s", queue, error)

@@ -34,6 +34,12 @@ class SeriesTable:
     def read(self, ranges: Sequence[SeriesRange], now: Micros | None = None) -> tuple[Micros, list[SeriesRow]]:
         return self._store.read_history(ranges, now)
 
+    def records(self, series: str, kind: type[T], positions: Iterable[int] | None = None) -> list[T]:
+        """Read and decode the rows of a series at these positions, or by default all its rows."""
+        ranges = [SeriesRange(series)] if positions is None else [SeriesRange(series, at, at) for at in set(positions)]
+        _, rows = self.read(ranges)
+        return [record for _, record in decoded(rows, series, kind)]
+
     def put(self, row: SeriesRow) -> int:
         return self._store.put_history(row)
 
@@ -47,6 +53,11 @@ class SeriesTable:
 def series_table(store: Store) -> SeriesTable | None:
     """Return the store's table, or `None` if it has none."""
     return SeriesTable(extended(store)) if supports(store, Feature.HISTORY) else None
+
+
+def encoded(series: str, position: int, record: object) -> SeriesRow:
+    """Return the row that stores a record as JSON."""
+    return SeriesRow(series, position, json.encode(record).decode())
 
 
 def decoded(rows: Iterable[SeriesRow], series: str, kind: type[T]) -> Iterator[tuple[int, T]]:

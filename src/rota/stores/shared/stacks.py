@@ -4,11 +4,11 @@ from __future__ import annotations
 
 from zlib import crc32
 
-from msgspec import Struct, json
+from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.rules.history.series import STACK_REQUESTS, STACKS
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded
+from rota.stores.shared.series import SeriesRange, SeriesTable, decoded, encoded
 
 _ROWS = 256
 """The maximum number of requests, and of replies. A row replaces the earlier row with the same hash, so none needs pruning."""
@@ -32,7 +32,7 @@ class Stack(Struct, frozen=True):
 
 
 def request(table: SeriesTable, wanted: StackRequest) -> None:
-    table.put(SeriesRow(STACK_REQUESTS, _position(wanted.worker), json.encode(wanted).decode()))
+    table.put(encoded(STACK_REQUESTS, _position(wanted.worker), wanted))
 
 
 def last_request(table: SeriesTable, worker: str, now: Micros | None) -> tuple[Micros, StackRequest | None]:
@@ -43,13 +43,11 @@ def last_request(table: SeriesTable, worker: str, now: Micros | None) -> tuple[M
 
 
 def reply(table: SeriesTable, stack: Stack) -> None:
-    table.put(SeriesRow(STACKS, _position(stack.job), json.encode(stack).decode()))
+    table.put(encoded(STACKS, _position(stack.job), stack))
 
 
 def last_reply(table: SeriesTable, job: str) -> Stack | None:
-    at = _position(job)
-    _, rows = table.read([SeriesRange(STACKS, at, at)])
-    return next((each for _, each in decoded(rows, STACKS, Stack) if each.job == job), None)
+    return next((each for each in table.records(STACKS, Stack, [_position(job)]) if each.job == job), None)
 
 
 def _position(id: str) -> int:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Mapping
 
-from msgspec import json
 from msgspec.structs import replace
 
 from rota._utils.ids import new_id
@@ -13,7 +12,7 @@ from rota.model import Filter, State
 from rota.rules.history.series import STREAKS, STREAKS_VERSION, position_of
 from rota.rules.history.streaks import Streak
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, encoded, series_table
 
 _MAX_TRIES = 50
 
@@ -23,9 +22,9 @@ Change = Callable[[Mapping[str, Streak]], Mapping[str, Streak | None]]
 
 def read_streaks(store: Store) -> dict[str, Streak]:
     """Return the streaks by task. Workers of Rota 0.3.0, and workers without history, record no streaks."""
-    table = series_table(store)
-    rows = [] if table is None else table.read([SeriesRange(STREAKS)])[1]
-    return {streak.task: streak for _, streak in decoded(rows, STREAKS, Streak)}
+    if (table := series_table(store)) is None:
+        return {}
+    return {streak.task: streak for streak in table.records(STREAKS, Streak)}
 
 
 def change_streaks(store: Store, change: Change, tasks: Collection[str] | None = None) -> None:
@@ -48,7 +47,7 @@ def change_streaks(store: Store, change: Change, tasks: Collection[str] | None =
         stored = {streak.task: streak for _, streak in decoded(rows, STREAKS, Streak)}
         changed = {position_of(task): new for task, new in change(stored).items() if new != stored.get(task)}
         delete = [SeriesRange(STREAKS, at, at) for at, new in changed.items() if new is None]
-        put = [SeriesRow(STREAKS, at, json.encode(new).decode()) for at, new in changed.items() if new is not None]
+        put = [encoded(STREAKS, at, new) for at, new in changed.items() if new is not None]
         if not rows and not changed:
             return
         if table.swap(expected, SeriesRow(STREAKS_VERSION, 0, new_id()), delete, put):

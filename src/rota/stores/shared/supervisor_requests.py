@@ -8,13 +8,13 @@ from __future__ import annotations
 import logging
 from collections.abc import Collection
 
-from msgspec import Struct, json
+from msgspec import Struct
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.rules.history.series import SUPERVISOR_REQUESTS, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+from rota.stores.shared.series import encoded, series_table
 
 log = logging.getLogger("rota")
 
@@ -29,7 +29,7 @@ class SupervisorRequest(Struct, frozen=True):
 def save_request(store: Store, request: SupervisorRequest) -> None:
     try:
         if (table := series_table(store)) is not None:
-            table.put(SeriesRow(SUPERVISOR_REQUESTS, position_of(request.name), json.encode(request).decode()))
+            table.put(encoded(SUPERVISOR_REQUESTS, position_of(request.name), request))
     except StoreUnavailable:
         raise
     except StoreError as error:  # a database role may lack the grant
@@ -41,11 +41,11 @@ def last_request(store: Store, names: Collection[str]) -> SupervisorRequest | No
     if (table := series_table(store)) is None:
         return None
     try:
-        _, rows = table.read([SeriesRange(SUPERVISOR_REQUESTS, at, at) for at in set(map(position_of, names))])
+        requests = table.records(SUPERVISOR_REQUESTS, SupervisorRequest, map(position_of, names))
     except StoreUnavailable:
         raise
     except StoreError as error:  # a database role may lack the grant
         log.warning("cannot read the requests that were made while this worker started: %s", error)
         return None
-    found = [each for _, each in decoded(rows, SUPERVISOR_REQUESTS, SupervisorRequest) if each.name in names]
+    found = [each for each in requests if each.name in names]
     return max(found, key=lambda each: each.at, default=None)

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-from msgspec import json
-
 from rota._utils.clock import Micros
 from rota.rules.history.series import TENANTS, TENANTS_SINCE, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, series_table
+from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded, series_table
 
 
 def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
@@ -21,7 +19,7 @@ def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:
             return next((first for _, first in decoded(rows, TENANTS, str)), id)
         _begin(table, now)
         # The swap fails if another process has just recorded the name. The next pass then reads that process's tenant.
-        if table.swap(None, SeriesRow(TENANTS, position, json.encode(id).decode()), [], []):
+        if table.swap(None, encoded(TENANTS, position, id), [], []):
             return id
 
 
@@ -29,9 +27,7 @@ def recorded_tenant(store: Store, name: str) -> str | None:
     """Return the id of the first tenant that had this name, or `None` if the name is new. Writes nothing."""
     if (table := series_table(store)) is None:
         return None
-    position = position_of(name)
-    _, rows = table.read([SeriesRange(TENANTS, position, position)])
-    return next((first for _, first in decoded(rows, TENANTS, str)), None)
+    return next(iter(table.records(TENANTS, str, [position_of(name)])), None)
 
 
 def store_tenants(store: Store, ids: dict[str, str], now: Micros | None) -> None:
@@ -58,8 +54,7 @@ def tenants_since(store: Store) -> Micros | None:
     """Return when tenants were first recorded, if ever."""
     if (table := series_table(store)) is None:
         return None
-    _, rows = table.read([SeriesRange(TENANTS_SINCE)])
-    return next((since for _, since in decoded(rows, TENANTS_SINCE, int)), None)
+    return next(iter(table.records(TENANTS_SINCE, int)), None)
 
 
 def _begin(table: SeriesTable, now: Micros | None) -> None:

@@ -5,20 +5,18 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable
 from zlib import crc32
 
-from msgspec import json
-
 from rota.errors import StoreError
 from rota.model import WorkerRow
 from rota.rules.history.series import WORKERS
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, series_table
+from rota.stores.shared.series import SeriesRow, encoded, series_table
 
 _ROWS = 16_384
 """The most names that are kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""
 
 
 def name_row(worker: WorkerRow) -> SeriesRow:
-    return SeriesRow(WORKERS, _position(worker.id), json.encode((worker.id, _label(worker))).decode())
+    return encoded(WORKERS, _position(worker.id), (worker.id, _label(worker)))
 
 
 def worker_labels(store: Store, ids: Collection[str], registered: Iterable[WorkerRow]) -> dict[str, str]:
@@ -28,10 +26,9 @@ def worker_labels(store: Store, ids: Collection[str], registered: Iterable[Worke
     if not positions or (table := series_table(store)) is None:
         return labels
     try:
-        _, rows = table.read([SeriesRange(WORKERS, at, at) for at in positions])
+        return dict(table.records(WORKERS, tuple[str, str], positions)) | labels
     except StoreError:  # a database role may lack the grant
         return labels
-    return dict(value for _, value in decoded(rows, WORKERS, tuple[str, str])) | labels
 
 
 def _position(id: str) -> int:

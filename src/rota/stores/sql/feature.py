@@ -7,6 +7,7 @@ from rota.stores.sql.database import Database
 from rota.stores.sql.dependencies.settle import settle_if_pending
 
 MIN_ID = "00000000-0000-0000-0000-000000000000"
+"""Sorts before every job id."""
 
 
 class SqlFeature:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
-from typing import TypeVar
+from typing import Any, TypeVar
 from urllib.parse import unquote, urlsplit
 
 from rota._utils.clock import Duration, Micros, machine_now
@@ -18,6 +18,7 @@ from rota.stores.sql import migrate as sql_migrate
 from rota.stores.sql.database import Connection, Run, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached, insert_one_call, resolve_skipped
+from rota.stores.sql.key_values import SqlKeyValues, schema
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.channel import CommitWatch, DirectChannel, MemoryWatch, Watch
@@ -25,7 +26,6 @@ from rota.stores.sqlite.claims import FIRST_HELD, FIRST_QUEUED, first_held, firs
 from rota.stores.sqlite.dialect import SqliteDialect
 from rota.stores.sqlite.engine import Engine, FileEngine
 from rota.stores.sqlite.handover import run_handover
-from rota.stores.sqlite.key_values import open_key_values
 from rota.stores.sqlite.memory import MemoryEngine
 from rota.stores.sqlite.queries import Cursor
 from rota.stores.sqlite.watch import SqliteWatch
@@ -124,7 +124,19 @@ class SqliteDatabase:
         return sql_migrate.script(self.kind)
 
     def key_values(self) -> KeyValues:
-        return open_key_values(self._engine, self.open)
+        def run(statement: str, *params: object) -> list[Any]:
+            def execute(cursor: Cursor) -> list[Any]:
+                return cursor.execute(statement, params)
+
+            self.open()  # reopens the file after a fork or its replacement
+            if statement.startswith("select"):
+                return self._engine.read_transaction(execute)
+            return self._engine.write(execute, durable=True)
+
+        if not run("select 1 from sqlite_master where name = 'celery_expiry'"):
+            for statement in schema("blob"):
+                run(statement)
+        return SqlKeyValues(run)
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()

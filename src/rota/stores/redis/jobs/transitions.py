@@ -47,11 +47,6 @@ def edit(client: Client, wanted: Edit, ids: Sequence[str], now: Micros | None, o
     return [changes[id] for id in ids]
 
 
-def set_arguments(client: Client, id: str, expected: str, args: str) -> bool:
-    """`ExtendedStore.set_arguments`."""
-    return msgpack.decode(client.run("set_arguments", compact_id(id), expected, args), type=bool)
-
-
 def prune(client: Client, ages: Mapping[State, Micros], limit: int, now: Micros | None) -> dict[State, int]:
     """The part of `Store.prune` that deletes jobs.
 

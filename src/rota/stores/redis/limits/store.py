@@ -147,7 +147,14 @@ class RedisLimits(RedisFeature):
         return rows
 
     def load_rooms(self, seal: str, rooms: Sequence[LimitState]) -> int:
-        return load_partitions(self._ready(), seal, rooms)
+        client = self._ready()
+        transfer_lock.check_held(transfer.current_lock(client), seal)
+        changed = _changed(client.run("load_partitions", seal, [astuple(partition) for partition in rooms]))
+        if changed is None:
+            raise StoreError(
+                "this store is not sealed for importing limit state: another `rota move` may have completed the transfer"
+            )
+        return changed
 
 
 def partition_names(client: Client) -> list[str]:
@@ -169,17 +176,6 @@ def _scan(client: Client, after: str | None) -> Iterator[_PartitionRow]:
         if len(page) < MAX_PER_SCRIPT:
             return
         after, *_ = page[-1]
-
-
-def load_partitions(client: Client, lock_id: str, partitions: Sequence[LimitState]) -> int:
-    """`Store.load_rooms`."""
-    transfer_lock.check_held(transfer.current_lock(client), lock_id)
-    changed = _changed(client.run("load_partitions", lock_id, [astuple(partition) for partition in partitions]))
-    if changed is None:
-        raise StoreError(
-            "this store is not sealed for importing limit state: another `rota move` may have completed the transfer"
-        )
-    return changed
 
 
 def _bands(client: Client, queue: str) -> list[str]:

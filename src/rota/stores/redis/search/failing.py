@@ -15,51 +15,55 @@ from rota._utils.clock import Micros
 from rota.model import State
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id
 from rota.stores.redis.search.reads import index_pages
 
 _MAX_EXAMINED = 50_000
-"""`retrying_of` examines at most this many scheduled jobs, and at most this many queued or held jobs."""
+"""`_retrying_of` examines at most this many scheduled jobs, and at most this many queued or held jobs."""
 _MAX_BYTES = 4 * MAX_ERROR_LENGTH
 """How many bytes of a reason the scripts return. A character has up to four bytes."""
 
 _reply = msgpack.Decoder(tuple[int, list[tuple[str, str, str, Micros, str, str]]]).decode
 
 
-def failures(client: Client, limit: int) -> list[FailedJob]:
-    """Return the latest `limit` failed jobs."""
-    found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages, so that a job may be read twice
-    for offset in range(0, limit, MAX_PER_SCRIPT):
-        step = min(limit - offset, MAX_PER_SCRIPT)
-        examined, jobs = _read(client, "failures", offset, step, _MAX_BYTES)
-        found |= {job.id: job for job in jobs}
-        if examined < step:
-            break
-    return list(found.values())
+class RedisFailures(RedisFeature):
+    def failures(self, limit: int) -> list[FailedJob]:
+        """Return the latest `limit` failed jobs."""
+        client = self._ready()
+        found: dict[str, FailedJob] = {}  # by id, because a new failure shifts the pages, so that a job may be read twice
+        for offset in range(0, limit, MAX_PER_SCRIPT):
+            step = min(limit - offset, MAX_PER_SCRIPT)
+            examined, jobs = _read(client, "failures", offset, step, _MAX_BYTES)
+            found |= {job.id: job for job in jobs}
+            if examined < step:
+                break
+        return list(found.values())
+
+    def retrying(self, limit: int) -> list[FailedJob]:
+        """Return up to `limit` retrying jobs. The result is a `Partial` if some waiting jobs were not examined."""
+        jobs, is_whole = _retrying(self._ready(), most=max(limit, MAX_PER_SCRIPT), queue=None)
+        return jobs[:limit] if is_whole else Partial(jobs[:limit])
+
+    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
+        """Return the latest `each` failed jobs of every task. Each page asks only for the tasks that still have too few."""
+        client = self._ready()
+        if retrying:
+            return _retrying_of(client, tasks, queue, each)
+        found: dict[str, FailedJob] = {}
+        counts: Counter[str] = Counter()
+        offset = 0
+        while wanted := {task: True for task in tasks if counts[task] < each}:
+            examined, jobs = _read(client, "failures", offset, MAX_PER_SCRIPT, _MAX_BYTES, wanted, queue)
+            new_jobs = (job for job in jobs if job.id not in found)
+            found |= {job.id: job for job in _within(new_jobs, counts, each)}
+            if examined != MAX_PER_SCRIPT:
+                break
+            offset += examined
+        return list(found.values())
 
 
-def failures_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
-    """Return the latest `each` failed jobs of every task. Each page asks only for the tasks that still have too few."""
-    found: dict[str, FailedJob] = {}
-    counts: Counter[str] = Counter()
-    offset = 0
-    while wanted := {task: True for task in tasks if counts[task] < each}:
-        examined, jobs = _read(client, "failures", offset, MAX_PER_SCRIPT, _MAX_BYTES, wanted, queue)
-        new_jobs = (job for job in jobs if job.id not in found)
-        found |= {job.id: job for job in _within(new_jobs, counts, each)}
-        if examined != MAX_PER_SCRIPT:
-            break
-        offset += examined
-    return list(found.values())
-
-
-def retrying(client: Client, limit: int) -> list[FailedJob]:
-    """Return up to `limit` retrying jobs. The result is a `Partial` if some waiting jobs were not examined."""
-    jobs, is_whole = _retrying(client, most=max(limit, MAX_PER_SCRIPT), queue=None)
-    return jobs[:limit] if is_whole else Partial(jobs[:limit])
-
-
-def retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
+def _retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: int) -> list[FailedJob]:
     """Return up to `each` retrying jobs of every task. The result is a `Partial` if some waiting jobs were not examined."""
     # The script must test the queue too, because the index of scheduled jobs covers all queues.
     selection = (dict.fromkeys(tasks, True), queue)

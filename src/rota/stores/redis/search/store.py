@@ -10,12 +10,11 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
 from rota.model.context_facts import OWNER
-from rota.model.queries import FailedJob, ScanStep, TextFilter, UnfinishedCount
-from rota.stores.redis import records
+from rota.model.queries import ScanStep, TextFilter, UnfinishedCount
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
-from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
-from rota.stores.redis.search import failing, find, reads, stats
+from rota.stores.redis.search import find, reads, stats
+from rota.stores.redis.search.failing import RedisFailures
 from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
 
 _failure_times = msgpack.Decoder(list[tuple[str, int]]).decode
@@ -26,7 +25,7 @@ _MAX_COUNTED = 10 * MAX_PER_SCRIPT
 _overdue = msgpack.Decoder(tuple[int, list[tuple[str, str, int]]]).decode
 
 
-class RedisSearch(RedisFeature):
+class RedisSearch(RedisFailures):
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         return find.find(self._ready(), which, limit, before)
 
@@ -67,7 +66,7 @@ class RedisSearch(RedisFeature):
 
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         client = self._ready()
-        stored, now = stats.counters(client, now)
+        stored, now = counters(client, now)
         groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
         scheduled = {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}
         overdue = _count_overdue(client, scheduled, now)
@@ -75,13 +74,13 @@ class RedisSearch(RedisFeature):
             UnfinishedCount(
                 each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state]
             )
-            for each in stats.with_oldest(client, groups, now, _MAX_COUNTED)
+            for each in with_oldest(client, groups, now, _MAX_COUNTED)
         ]
 
     def finished_counts(self) -> list[Count]:
         client = self._ready()
-        stored, now = stats.counters(client)
-        return stats.with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
+        stored, now = counters(client)
+        return with_oldest(client, {group: jobs for group, jobs in stored.items() if group.state in FINAL}, now)
 
     def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
         return self.scan_from(which, before)
@@ -89,13 +88,13 @@ class RedisSearch(RedisFeature):
     def scan_from(
         self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[tuple[str, bool]]:
-        steps = reads.scan(self._ready(), which, start and records.compact_id(start), oldest_first, attempted)
-        return ((records.canonical_id(id), id in matching) for ids, matching in steps for id in ids)
+        steps = reads.scan(self._ready(), which, start and compact_id(start), oldest_first, attempted)
+        return ((canonical_id(id), id in matching) for ids, matching in steps for id in ids)
 
     def scan_text(
         self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
     ) -> Iterator[ScanStep]:
-        return reads.scan_text(self._ready(), which, text, start and records.compact_id(start), oldest_first, attempted)
+        return reads.scan_text(self._ready(), which, text, start and compact_id(start), oldest_first, attempted)
 
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
         """Search the text of the jobs for this owner.
@@ -118,15 +117,6 @@ class RedisSearch(RedisFeature):
         client = self._ready()
         replies = (client.run("error_types", batch) for batch in batched(map(compact_id, ids)))
         return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
-
-    def failures(self, limit: int) -> list[FailedJob]:
-        return failing.failures(self._ready(), limit)
-
-    def retrying(self, limit: int) -> list[FailedJob]:
-        return failing.retrying(self._ready(), limit)
-
-    def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
-        return (failing.retrying_of if retrying else failing.failures_of)(self._ready(), tasks, queue, each)
 
 
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:

@@ -11,7 +11,7 @@ from rota.model.queries import ScanStep, TextFilter, TextPattern
 from rota.model.workflows import NEVER
 from rota.stores.base.dialect import Params
 from rota.stores.sql import rows
-from rota.stores.sql.database import Database
+from rota.stores.sql.feature import MIN_ID, SqlFeature
 
 _FIRST_STEP = 500
 """Jobs examined in the first step of a scan. Each further step is normally four times as large, up to a maximum."""
@@ -19,82 +19,85 @@ _MAX_STEP = 8_000
 _MAX_TEXT_STEP = 32_000
 _SLOW = 0.25
 """If a step of a text scan takes more seconds than this, as it can among large arguments, the next step is smaller."""
-_MIN_ID = "00000000-0000-0000-0000-000000000000"
 _MAX_ID = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 _PATTERNS = ("first", "second", "third")
 """The names of the query parameters for the patterns of a `TextFilter`."""
 
 
-def scan(
-    database: Database, which: Filter, before: str | None, oldest_first: bool, attempted: bool
-) -> Iterator[tuple[str, bool]]:
-    """Yield the id of each job examined, and whether the job matches.
+class SqlScans(SqlFeature):
+    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
+        return self.scan_from(which, before)
 
-    The scan resumes just past the id `before`. Despite the name, that also holds if `oldest_first` is true.
-    """
-    query, start_id = ("scan_oldest", _MIN_ID) if oldest_first else ("scan", _MAX_ID)
-    params = _params(which, attempted)
-    step = _FIRST_STEP
-    while True:
-        found = database.read(query, {**params, "before": before or start_id, "limit": step})
-        yield from ((id, bool(matches)) for id, matches in found)
-        if len(found) < step:
-            return
-        before, _ = found[-1]
-        step = min(4 * step, _MAX_STEP)
+    def scan_from(
+        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[tuple[str, bool]]:
+        """Yield the id of each job examined, and whether the job matches. The scan resumes just past the id `start`."""
+        query, first_id = ("scan_oldest", MIN_ID) if oldest_first else ("scan", _MAX_ID)
+        params = _params(which, attempted)
+        step = _FIRST_STEP
+        while True:
+            found = self._database.read(query, {**params, "before": start or first_id, "limit": step})
+            yield from ((id, bool(matches)) for id, matches in found)
+            if len(found) < step:
+                return
+            start, _ = found[-1]
+            step = min(4 * step, _MAX_STEP)
 
+    def scan_text(
+        self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
+    ) -> Iterator[ScanStep]:
+        """Like `scan_from`, with a text filter. Yields one `ScanStep` for each read, whose duration sizes the next."""
+        query, first_id = ("scan_text_oldest", MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
+        is_sqlite = self._database.kind == "sqlite"
+        translate = _glob if is_sqlite else _regex
+        # The parameters for which the filter has no pattern are `None`.
+        patterns = dict(zip_longest(_PATTERNS, map(translate, text.patterns)))
+        patterns["loose"] = _like(text.patterns[0], ignores_case=is_sqlite)
+        params = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}
+        step = _FIRST_STEP
+        while True:
+            began = monotonic()
+            [(examined, lowest, highest, ids)] = self._database.read(
+                query, {**params, "before": start or first_id, "limit": step}
+            )
+            took = monotonic() - began
+            start = highest if oldest_first else lowest
+            if start is not None:
+                matches = ids.split(",") if ids else []
+                yield ScanStep(sorted(matches, reverse=not oldest_first), examined, start)
+            if examined < step:
+                return
+            if took < _SLOW / 4:
+                step = min(4 * step, _MAX_TEXT_STEP)
+            elif took > _SLOW:
+                step = max(step // 2, _FIRST_STEP)
 
-def scan_text(
-    database: Database, which: Filter, text: TextFilter, before: str | None, oldest_first: bool, attempted: bool
-) -> Iterator[ScanStep]:
-    """Like `scan`, with a text filter. Yields one `ScanStep` for each read, and sizes the next read by that read's duration."""
-    query, start_id = ("scan_text_oldest", _MIN_ID) if oldest_first else ("scan_text", _MAX_ID)
-    is_sqlite = database.kind == "sqlite"
-    translate = _glob if is_sqlite else _regex
-    # The parameters for which the filter has no pattern are `None`.
-    patterns = dict(zip_longest(_PATTERNS, map(translate, text.patterns)))
-    patterns["loose"] = _like(text.patterns[0], ignores_case=is_sqlite)
-    params = {**_params(which, attempted), **patterns, "keeps_escaped": text.keeps_escaped}
-    step = _FIRST_STEP
-    while True:
-        began = monotonic()
-        [(examined, lowest, highest, ids)] = database.read(query, {**params, "before": before or start_id, "limit": step})
-        took = monotonic() - began
-        before = highest if oldest_first else lowest
-        if before is not None:
-            matches = ids.split(",") if ids else []
-            yield ScanStep(sorted(matches, reverse=not oldest_first), examined, before)
-        if examined < step:
-            return
-        if took < _SLOW / 4:
-            step = min(4 * step, _MAX_TEXT_STEP)
-        elif took > _SLOW:
-            step = max(step // 2, _FIRST_STEP)
+    def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
+        # `_params` sets `among_finished` only if succeeded jobs are wanted. This query needs it if any final state is wanted.
+        params = {
+            **_params(which, attempted=False),
+            "among_finished": not FINAL.isdisjoint(which.states or FINAL),
+            "owner": owner,
+        }
+        while True:
+            found = self._database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})
+            if not found:
+                return
+            ids = [id for (id,) in found]
+            before = ids[-1]
+            yield ScanStep(ids, len(ids), before)
 
-
-def scan_owned(database: Database, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-    # `_params` sets `among_finished` only if succeeded jobs are wanted. This query needs it if any final state is wanted.
-    params = {**_params(which, attempted=False), "among_finished": not FINAL.isdisjoint(which.states or FINAL), "owner": owner}
-    while True:
-        found = database.read("scan_owned", {**params, "before": before or _MAX_ID, "limit": _FIRST_STEP})
-        if not found:
-            return
-        ids = [id for (id,) in found]
-        before = ids[-1]
-        yield ScanStep(ids, len(ids), before)
-
-
-def scan_scheduled(database: Database, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
-    due, id = after or (-NEVER, _MIN_ID)
-    step = _FIRST_STEP
-    while True:
-        params = {"queue": which.queue, "task": which.task, "run_at": due, "before": id, "limit": step}
-        found = database.read("scan_scheduled", params)
-        for due, id, matches in found:  # the next step begins after the last `due` and `id`
-            yield rows.number(due), id, bool(matches)
-        if len(found) < step:
-            return
-        step = min(4 * step, _MAX_STEP)
+    def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
+        due, id = after or (-NEVER, MIN_ID)
+        step = _FIRST_STEP
+        while True:
+            params = {"queue": which.queue, "task": which.task, "run_at": due, "before": id, "limit": step}
+            found = self._database.read("scan_scheduled", params)
+            for due, id, matches in found:  # the next step begins after the last `due` and `id`
+                yield rows.number(due), id, bool(matches)
+            if len(found) < step:
+                return
+            step = min(4 * step, _MAX_STEP)
 
 
 def _params(which: Filter, attempted: bool) -> Params:

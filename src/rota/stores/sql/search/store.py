@@ -1,23 +1,22 @@
-"""Counts finished jobs and scans jobs in a SQL database, at a bounded cost."""
+"""Finds and counts jobs in a SQL database, at a bounded cost."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
-from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, ScanStep, TextFilter, UnfinishedCount
+from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, UnfinishedCount
 from rota.stores.sql import rows
-from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.previews import SqlReader
-from rota.stores.sql.search import scans
+from rota.stores.sql.search.scans import SqlScans
 
 _OLDEST_SAMPLE = 200
 """How many of the earliest finished jobs in each state are read to estimate the oldest due time."""
 
 
-class SqlSearch(SqlFeature):
+class SqlSearch(SqlScans):
     def find(self, which: Filter, limit: int, before: str | None = None) -> list[JobRow]:
         return SqlReader(self._database).find(which, limit, before)
 
@@ -69,25 +68,6 @@ class SqlSearch(SqlFeature):
             sampled_due = sampled.get((queue, task, state)) or earliest.get(state) or counted_due
             counts.append(Count(queue, task, State(state), jobs, max(counted_due, sampled_due)))
         return counts
-
-    def scan(self, which: Filter, before: str | None = None) -> Iterator[tuple[str, bool]]:
-        return self.scan_from(which, before)
-
-    def scan_from(
-        self, which: Filter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
-    ) -> Iterator[tuple[str, bool]]:
-        return scans.scan(self._database, which, start, oldest_first, attempted)
-
-    def scan_text(
-        self, which: Filter, text: TextFilter, start: str | None, *, oldest_first: bool = False, attempted: bool = False
-    ) -> Iterator[ScanStep]:
-        return scans.scan_text(self._database, which, text, start, oldest_first, attempted)
-
-    def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-        return scans.scan_owned(self._database, which, owner, before)
-
-    def scan_scheduled(self, which: Filter, after: tuple[Micros, str] | None) -> Iterator[tuple[Micros, str, bool]]:
-        return scans.scan_scheduled(self._database, which, after)
 
     def failure_times(self, ids: Sequence[str]) -> dict[str, Micros]:
         return {id: rows.number(at) for id, at in self._database.read("failure_times", {"ids": list(ids)})}

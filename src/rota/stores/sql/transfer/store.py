@@ -17,7 +17,7 @@ from rota.stores.base.gates import ENVELOPES
 from rota.stores.sql import rows
 from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import batches
-from rota.stores.sql.feature import SqlFeature
+from rota.stores.sql.feature import MIN_ID, SqlFeature
 from rota.stores.sql.gate import require_steps
 from rota.stores.sql.messages import envelopes
 from rota.stores.sql.rows import as_dict, as_json, insert_permits_call
@@ -27,8 +27,6 @@ Read = Callable[[str, Params], list[Row]]
 
 _MAX_BATCH_CHARACTERS = 8 * 1024 * 1024
 """Approximate maximum size of one exported batch. A single job may exceed it."""
-_MIN_ID = "00000000-0000-0000-0000-000000000000"
-"""Sorts before every job id."""
 
 
 class SqlTransfer(SqlFeature):
@@ -47,59 +45,56 @@ class SqlTransfer(SqlFeature):
         return self._database.current_transfer_lock()
 
     def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
-        return dump(self._database.read, after, limit)
+        """Return up to `limit` jobs with ids greater than `after`, in id order.
+
+        Ids and sizes are read first, so that a batch of large jobs does not exhaust memory.
+        """
+        read = self._database.read
+        found = read("dump_ids", {"after": after or MIN_ID, "limit": limit})
+        link_sizes = as_dict(read("link_sizes", {"ids": [id for id, _ in found]}))
+        ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
+        if not ids:
+            return []
+        # `looks` is how many times in a row a job was released because the worker did not know its task.
+        jobs = [(rows.job(fields), looks) for *fields, looks in read("dump", {"ids": ids})]
+        attempts: dict[str, list[AttemptRow]] = {}
+        for job, *fields in read("dump_attempts", {"ids": ids}):
+            attempts.setdefault(job, []).append(rows.attempt(fields))
+        permits = _permits(read, [job.id for job, _ in jobs if job.state is State.RUNNING])
+        links: dict[str, list[Link]] = {}
+        for each in map(link, read("dump_links", {"ids": ids})):
+            links.setdefault(each.job, []).append(each)
+        kept_outcomes = {}
+        if parents := parent_ids(each for job_links in links.values() for each in job_links):
+            outcomes = map(kept_outcome, read("kept_outcomes", {"ids": parents}))
+            kept_outcomes = {outcome.id: outcome for outcome in outcomes}
+        tickets = as_dict(read("dump_tickets", {"ids": ids}))
+        starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
+        logs: dict[str, list[LogRow]] = {}
+        for row in read("logs", {"ids": ids}):
+            log = LogRow(*row)
+            logs.setdefault(log.job, []).append(log)
+        exported_jobs = [
+            ExportedJob(
+                job=job,
+                attempts=tuple(attempts.get(job.id, ())),
+                looks=looks,
+                places=permits.get(job.id, ()),
+                links=tuple(links.get(job.id, ())),
+                ticket=tickets.get(job.id),
+                kept=tuple(kept_outcomes[id] for id in parent_ids(links.get(job.id, ())) if id in kept_outcomes),
+                start=starts.get(job.id),
+                logs=tuple(logs.get(job.id, ())),
+            )
+            for job, looks in jobs
+        ]
+        return sorted(exported_jobs, key=lambda exported: exported.job.id)
 
     def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
         return self._database.under_transfer_lock(seal, lambda run: load(run, jobs, now))
 
     def declarations(self) -> list[TaskRow]:
         return [rows.task(row) for row in sorted(self._database.read("declarations", {}), key=itemgetter(0))]
-
-
-def dump(read: Read, after: str | None, limit: int) -> list[ExportedJob]:
-    """Return up to `limit` jobs with ids greater than `after`, in id order.
-
-    Ids and sizes are read first, so that a batch of large jobs does not exhaust memory.
-    """
-    found = read("dump_ids", {"after": after or _MIN_ID, "limit": limit})
-    link_sizes = as_dict(read("link_sizes", {"ids": [id for id, _ in found]}))
-    ids = _within_size_limit([(id, size + link_sizes.get(id, 0)) for id, size in found])
-    if not ids:
-        return []
-    # `looks` is how many times in a row a job was released because the worker did not know its task.
-    jobs = [(rows.job(fields), looks) for *fields, looks in read("dump", {"ids": ids})]
-    attempts: dict[str, list[AttemptRow]] = {}
-    for job, *fields in read("dump_attempts", {"ids": ids}):
-        attempts.setdefault(job, []).append(rows.attempt(fields))
-    permits = _permits(read, [job.id for job, _ in jobs if job.state is State.RUNNING])
-    links: dict[str, list[Link]] = {}
-    for each in map(link, read("dump_links", {"ids": ids})):
-        links.setdefault(each.job, []).append(each)
-    kept_outcomes = {}
-    if parents := parent_ids(each for job_links in links.values() for each in job_links):
-        outcomes = map(kept_outcome, read("kept_outcomes", {"ids": parents}))
-        kept_outcomes = {outcome.id: outcome for outcome in outcomes}
-    tickets = as_dict(read("dump_tickets", {"ids": ids}))
-    starts = {id: Start(id, claim, bool(once)) for id, claim, once in read("dump_starts", {"ids": ids})}
-    logs: dict[str, list[LogRow]] = {}
-    for row in read("logs", {"ids": ids}):
-        log = LogRow(*row)
-        logs.setdefault(log.job, []).append(log)
-    exported_jobs = [
-        ExportedJob(
-            job=job,
-            attempts=tuple(attempts.get(job.id, ())),
-            looks=looks,
-            places=permits.get(job.id, ()),
-            links=tuple(links.get(job.id, ())),
-            ticket=tickets.get(job.id),
-            kept=tuple(kept_outcomes[id] for id in parent_ids(links.get(job.id, ())) if id in kept_outcomes),
-            start=starts.get(job.id),
-            logs=tuple(logs.get(job.id, ())),
-        )
-        for job, looks in jobs
-    ]
-    return sorted(exported_jobs, key=lambda exported: exported.job.id)
 
 
 def load(run: Run, jobs: Sequence[ExportedJob], now: Micros | None) -> int:
