@@ -203,7 +203,8 @@ class ClaimRequest(Struct, frozen=True):
     slots: int = 0
     """For `admit`: the most jobs under a limit to claim. Each holds its permits from the claim on, even before it starts."""
     at_once: int | None = None
-    """How many of the jobs start immediately (`None`: all). `rules.limits.admission.admit` says which may be prefetched."""
+    """How many of the jobs start immediately (`None`: all). Prefetched jobs leave half of a limit's permits free, at most 100.
+    """
     behind: Mapping[str, Claimed] = {}
     """The last job, in claim order, of each queue in an earlier claim.
 

@@ -311,8 +311,6 @@ class LimitsMachine(RuleBasedStateMachine):
             for partition, count in entered.items():
                 size = sizes[partition.limit]
                 ahead = size.most // 2 - before[partition] if isinstance(size, Concurrency) else 0
-                if partition.key and size == Concurrency(1):
-                    ahead = 1
                 assert count - max(0, ahead) <= (at_once or 0), f"too many jobs were prefetched in {partition}"
         return found
 

@@ -3,7 +3,7 @@
 import pytest
 
 from rota import Limit
-from rota.model import SUCCEEDED, AdmissionResult, ClaimRequest, Completion, Handover, Released
+from rota.model import SUCCEEDED, AdmissionResult, Completion, Handover, Released
 from rota.rules.workers.prefetch import MAX_WAIT_SECONDS
 from rota.worker.dispatch.fetcher import PendingRequest
 
@@ -87,18 +87,6 @@ def test_limited_jobs_are_prefetched_only_under_a_wide_limit_that_is_not_full(pa
     worker.hold()
     worker.fetcher.limit_prefetch.observe_admission(admission(held=held), 0)
     assert worker.fetcher.claim_size() == size
-
-
-@pytest.mark.parametrize(("asked", "freed_key", "refills"), [(1, "7", True), (2, "7", False), (1, "", False)])
-def test_a_handover_refills_the_prefetched_jobs_only_while_keys_are_to_spare(parts, asked, freed_key, refills):
-    worker = parts(concurrency=1)
-    speed_up(worker)
-    [attempt] = worker.hold()
-    found = AdmissionResult([attempt.job], {attempt.job.id: (("each", "7"),)}, 0, False, False, None)
-    worker.fetcher.limit_prefetch.observe_keys(ClaimRequest(worker.id, (), asked, slots=asked), found)
-    attempt.permits = (("each", freed_key),)
-    worker.fetcher.limit_prefetch.observe_freed([attempt])
-    assert (worker.fetcher.handover_request(worker.id, TERMS, 1) is not None) == refills
 
 
 def test_near_a_full_limit_the_permits_of_unwritten_outcomes_count(parts):

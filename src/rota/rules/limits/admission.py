@@ -133,7 +133,7 @@ def admit(
 
     The first `at_once` admitted jobs start immediately (`None`: all). The rest are prefetched, but only while they leave half
     of each partition's permits, or 100 if that is fewer, for jobs that start immediately. The first job that would not gets no
-    decision, nor does any job after it. A key's only permit may be prefetched too, because other workers can run other keys.
+    decision, nor does any job after it.
 
     Candidates must be in claim order: higher priority, then earlier due time, then id. `sizes` has the effective size of each
     limit by name; a limit that is missing no longer exists and holds no jobs. A job takes a permit in all its partitions or in
@@ -227,8 +227,6 @@ class _PartitionBudget:
         if isinstance(size, Concurrency):
             self.free = size.most - self._usage.running if opens_at(size, self._usage, now) == now else 0
             self.free_for_prefetch = max_prefetched(size.most) - self._usage.running
-            if partition.key and size.most == 1:
-                self.free_for_prefetch = self.free
 
     @property
     def usage(self) -> Usage:

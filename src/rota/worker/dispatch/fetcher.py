@@ -103,11 +103,8 @@ class Fetcher:
         return request
 
     def handover_request(self, worker: str, terms: Handover, ended: int) -> ClaimRequest | None:
-        """Return the claim that takes over the permits of `ended` jobs, if the worker can start or prefetch more."""
-        prefetched = 0
-        if self.limit_prefetch.has_spare_keys():
-            prefetched = max(0, self._prefetch.target - self._slots.capacity)
-        size = min(ended, self.spare_slots(ended, prefetched))
+        """Return the claim that takes over the permits of `ended` jobs, if the worker can start more."""
+        size = min(ended, self.spare_slots(ended))
         if size <= 0 or worker != self._registration.id or (self._hooks.enabled and self._hooks.backlogged):
             return None
         if self._poller.turns.rotation is not None or self._claims_suspended():  # a handover goes by due time
@@ -121,15 +118,12 @@ class Fetcher:
         """Return the number of free slots that no pending request has asked jobs for."""
         return max(0, self._slots.free - self._requested())
 
-    def spare_slots(self, ended: int, prefetched: int = 0) -> int:
-        """Like `free_slots`, but none while quiet or in shutdown. Includes the slots that `ended` jobs are giving up.
-
-        `prefetched` is how many jobs may be claimed beyond the slots.
-        """
+    def spare_slots(self, ended: int) -> int:
+        """Like `free_slots`, but none while quiet or in shutdown. Includes the slots that `ended` jobs are giving up."""
         slots = self._slots
         if self._shutdown.begun or self._registration.quiet:
             return 0
-        return max(0, min(slots.capacity - slots.load, slots.free + ended) + prefetched - self._requested())
+        return max(0, min(slots.capacity - slots.load, slots.free + ended) - self._requested())
 
     def request_on_notify(self) -> ClaimRequest | None:
         """Return the claim to send on a notification. There is none with a custom clock, whose time the claim would need."""

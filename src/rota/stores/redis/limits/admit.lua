@@ -66,8 +66,6 @@ local function get_partition(permit)
     local is_available = Limits.available_at(status.size, status, status.running) == now
     status.left = is_available and capacity - status.running or 0
     status.prefetch_left = Limits.prefetch_capacity(capacity) - status.running
-    local key = permit[2]
-    if key ~= '' and capacity == 1 then status.prefetch_left = status.left end
   elseif status.size then
     if starts == 0 then
       status.horizon = now

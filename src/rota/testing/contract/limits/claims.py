@@ -4,9 +4,8 @@ from __future__ import annotations
 
 from rota._utils.ids import new_id
 from rota.model import AdmissionResult, State
-from rota.rules.limits import Limit
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, having, ids, new, put, row, state
+from rota.testing.contract.helpers import NOW, ids, new, put, row, state
 from rota.testing.contract.limits.helpers import ONE, TWO, admit, job, join_worker, mail
 
 
@@ -23,14 +22,6 @@ class LimitClaims:
         assert {state(store, each.id) for each in limited} == {State.QUEUED}
         found = admit(store, worker, mail(concurrency=10), slots=2, limit=5)
         assert ids(found.claimed) == [each.id for each in limited[:2]]
-
-    def test_the_only_permit_of_a_key_may_be_prefetched(self, store: Store) -> None:
-        having(store, "release_permits")  # a store that was written for an earlier release need not prefetch it
-        worker = join_worker(store)
-        first, second, other = (job(arguments={"tenant": tenant}) for tenant in (1, 1, 2))
-        put(store, first, second, other)
-        found = admit(store, worker, mail(concurrency=Limit(1, key=lambda tenant: tenant)), at_once=0)
-        assert (ids(found.claimed), state(store, second.id)) == ([first.id, other.id], State.HELD)
 
     def test_a_claim_says_that_it_left_jobs_which_would_only_have_waited(self, store: Store) -> None:
         worker = join_worker(store)

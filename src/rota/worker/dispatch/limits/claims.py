@@ -78,10 +78,7 @@ class LimitClaims:
         self._pacer.observe(limited)
         outcomes = self._completer.buffered(worker)
         freeing = [attempt for attempt in limited if attempt.permits]
-        handover = None
-        if freeing:
-            self._fetcher.limit_prefetch.observe_freed(freeing)
-            handover = self._handover_request(worker, freeing)
+        handover = self._handover_request(worker, freeing) if freeing else None
         if (plain := self._plain_request(worker, bool(outcomes), bool(freeing), handover is not None)) is not None:
             self._send(channel, worker, outcomes, plain)
             return
@@ -191,8 +188,6 @@ class LimitClaims:
             claimed = [job for job in claimed if job.id not in reserved.starts]
         self._begin(claimed, request.worker, admission.places)
         fetcher.limit_prefetch.observe_admission(admission, self._slots.load + fetcher.unrecorded())
-        if not self._limits.has_rates:  # a job under a rate would reserve a start time without having a slot
-            fetcher.limit_prefetch.observe_keys(request, admission)
         self._poller.postpone_poll()  # not after a plain claim, which may be a delivered job that saw no held ones
         fetcher.observe_admission(request, admission)
         self._contended |= admission.held > 0

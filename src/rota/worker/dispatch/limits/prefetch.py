@@ -1,8 +1,8 @@
 """Prefetching of jobs under rate limits and concurrency limits.
 
 A prefetched job holds a permit that another worker could use, and starts later than its rate limit assumed. `LimitPrefetch`
-therefore stops prefetching near a full limit, unless more keys have jobs than there are slots. `PrefetchCheck` releases
-prefetched jobs whose limit has gone into cooldown or shrunk.
+therefore stops prefetching near a full limit. `PrefetchCheck` releases prefetched jobs whose limit has gone into cooldown or
+shrunk.
 """
 
 from __future__ import annotations
@@ -37,20 +37,14 @@ class LimitPrefetch:
 
     def __init__(self) -> None:
         self._no_prefetch_until = 0.0
-        self._spare_keys_until = 0.0
-        self._unkeyed_until = 0.0
         self._capped_until = 0.0
         self._cap = 0
         """The maximum number of jobs in flight until `_capped_until`."""
         self._held_per_job = 0
 
     def may_prefetch(self, limits: LimitRegistry) -> bool:
-        """Return whether limited jobs may be claimed without a free slot: keys are to spare, or no limit was full recently."""
-        return self.has_spare_keys() or (limits.allows_prefetch and monotonic() >= self._no_prefetch_until)
-
-    def has_spare_keys(self) -> bool:
-        """Return whether a recent claim has shown that slots are scarce, and that the permits of keys are not."""
-        return self._unkeyed_until <= monotonic() < self._spare_keys_until
+        """Return whether limited jobs may be claimed without a free slot, which requires that no limit was full recently."""
+        return limits.allows_prefetch and monotonic() >= self._no_prefetch_until
 
     def max_in_flight(self) -> int | None:
         """Return the maximum number of jobs in flight, or `None` if there is no bound."""
@@ -61,17 +55,6 @@ class LimitPrefetch:
         free = min(request.limit, free_slots)
         slots = request.limit if self.may_prefetch(limits) else free
         return replace(request, slots=slots, at_once=free, held_per_job=self._held_per_job)
-
-    def observe_keys(self, request: ClaimRequest, admission: AdmissionResult) -> None:
-        """Note whether a claim got all that it asked for, and only permits of keys."""
-        keys = [key for permits in admission.places.values() for _, key in permits]
-        if keys and all(keys) and len(admission.claimed) >= request.slots:
-            self._spare_keys_until = monotonic() + _HOLD_OFF
-
-    def observe_freed(self, attempts: list[Attempt]) -> None:
-        """Note whether these ended attempts had a limit without a key. Its few permits must not wait behind prefetched jobs."""
-        if not all(key for attempt in attempts for _, key in attempt.permits):
-            self._unkeyed_until = monotonic() + _HOLD_OFF
 
     def observe_admission(self, admission: AdmissionResult, taken: int) -> None:
         """Record the result of a claim. `taken` counts this worker's jobs that hold permits in the store."""
