@@ -47,10 +47,10 @@ def differences(celery: Any) -> Iterator[str]:
 def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
     assignments = (node for node in ast.walk(tree) if isinstance(node, ast.Assign))
     values = [(ast.unparse(to), ast.unparse(node.value)) for node in assignments for to in node.targets]
-    items = (node for node in ast.walk(tree) if isinstance(node, ast.withitem))
-    values += [(ast.unparse(item.optional_vars), ast.unparse(item.context_expr)) for item in items if item.optional_vars]
     aliases = {name for name, value in values if _BROKER_URL.search(value)}
     channel_clients = {name for name, _ in values} - {name for name, value in values if not value.endswith(".client")}
+    items = (node for node in ast.walk(tree) if isinstance(node, ast.withitem))
+    values += [(ast.unparse(item.optional_vars), ast.unparse(item.context_expr)) for item in items if item.optional_vars]
     # Scopes are not followed, so a name is known only if it has one value in the whole file and is no parameter.
     latest = dict(values)
     ambiguous = {name for name, value in values if value != latest[name]}

@@ -32,4 +32,4 @@ def test_retries_without_any_success_are_a_warning_unless_the_jobs_poll(polls, w
 def test_retried_attempts_are_not_put_down_to_the_error_of_a_failed_job(retried):
     failed = [FailedJob("1", "pay", "default", NOW - SECOND, "OSError", "HTTP 410")]
     problem = failing_task(health(Activity(succeeded=5, failed=1, retried=retried), failed), Usual(), NOW)
-    assert problem.text.endswith("One job failed with: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410")
+    assert problem.text.endswith("For example: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410")

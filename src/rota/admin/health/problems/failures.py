@@ -273,7 +273,7 @@ def _failing_problem(health: TaskHealth, jobs: Sequence[FailedJob], since: Micro
     retained = [job for job in jobs if job.id not in health.pruned]
     [(kind, _)] = Counter(job.error_type for job in retained or jobs).most_common(1)
     if recent.errors > sum(job.error_type == kind for job in health.within(RECENT, jobs)):
-        text += "; the attempts include retries and any other errors. One job failed with"
+        text += "; the attempts include retries and any other errors. For example"
     if not retained:
         text += f": {one_line(public_name(kind)) or 'an error'}; its failed jobs are no longer kept, so see the workers' logs"
         if outage:
