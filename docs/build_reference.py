@@ -5,12 +5,17 @@ A page includes a part with the line `--8<-- "build/reference/NAME.txt"`, and sa
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 from pathlib import Path
+from typing import Any
 
 import click
 
+from rota import Rota, current_job
+from rota.admin.health.problems.kinds import JOB_PROBLEMS, ProblemKind
 from rota.cli.group import rota
+from rota.http import operations
+from rota.metrics import Collector, alert_rules
 
 ROOT = Path(__file__).parents[1]
 
@@ -35,7 +40,58 @@ def changelog() -> str:
     return (ROOT / "CHANGELOG.md").read_text("utf-8").replace("](docs/", "](../")
 
 
-PARTS = (commands, changelog)
+def problems() -> str:
+    import griffe  # only the `docs` group has it
+
+    source = ROOT / "src/rota/admin/health/problems/kinds.py"
+    members = griffe.visit("kinds", source, source.read_text("utf-8"))["ProblemKind"]
+    rows = [(f"`{kind}`", members[kind.name].docstring.value, "Yes" if kind in JOB_PROBLEMS else "") for kind in ProblemKind]
+    return _table(("Problem", "Meaning", "Needs `--jobs`"), rows)
+
+
+def metrics() -> str:
+    """Scrape an app that gives every metric a sample, because only samples have labels."""
+    rows = []
+    with Rota("memory://") as app:
+        task = app.task(lambda: current_job().receive("go"), name="wait", concurrency=1)
+        task.schedule("0 3 * * *")
+        task.enqueue()
+        app.drain()
+        for family in Collector(app).collect():
+            name = f"{family.name}_total" if family.type == "counter" else family.name
+            labels = ", ".join(f"`{label}`" for label in family.samples[-1].labels)
+            rows.append((f"`{name}`", family.type, labels, family.documentation))
+    return _table(("Metric", "Type", "Labels", "Value"), rows)
+
+
+def alerts() -> str:
+    return f"```yaml\n{alert_rules()}```\n"
+
+
+def routes() -> str:
+    of_tasks = [
+        ("post", "/v1/tasks/{name}/jobs", "enqueue", operations.enqueue("", "a task", {}, {})),
+        ("post", "/v1/tasks/{name}/messages", "enqueue, signal", operations.post_to_key("", "a task", {})),
+    ]
+    rows = []
+    for method, path, action, operation in [*of_tasks, *operations.OPERATIONS]:
+        query = [_parameter(each) for each in operation.get("parameters", ()) if each["in"] == "query"]
+        rows.append((f"`{method.upper()} {path}`", action, operation["summary"], ", ".join(query)))
+    return _table(("Route", "Action", "Purpose", "Query"), rows)
+
+
+def _parameter(parameter: dict[str, Any]) -> str:
+    schema = parameter["schema"]
+    if schema["type"] == "integer":
+        return f"`{parameter['name']}` (default {schema['default']}, at most {schema['maximum']})"
+    return f"`{parameter['name']}`"
+
+
+def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
+
+
+PARTS = (commands, changelog, problems, metrics, alerts, routes)
 
 if __name__ == "__main__":
     folder = ROOT / "build" / "reference"

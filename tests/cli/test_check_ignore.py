@@ -73,9 +73,9 @@ def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
 
 
 def test_names_are_distinct_and_documented() -> None:
-    page = (Path(__file__).parents[2] / "docs" / "reference" / "problems.md").read_text("utf-8")
+    page = (Path(__file__).parents[2] / "docs" / "operations" / "monitoring.md").read_text("utf-8")
     assert len(set(NAMES)) == len(ProblemKind) + len(StoreWarning)
-    assert [name for name in NAMES if f"| `{name}` |" not in page] == []
+    assert [name for name in NAMES if f"`{name}`" not in page] == []
 
 
 def test_failing_jobs_change_the_exit_status_only_on_request(tmp_path: Path) -> None:

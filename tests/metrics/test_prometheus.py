@@ -52,8 +52,6 @@ def test_the_alert_rules_pass_their_cases(rules):
 def test_every_alert_has_a_case_and_uses_real_metrics(shop):
     alerts = set(re.findall(r"- alert: (\w+)", alert_rules()))
     assert alerts == set(re.findall(r"alertname: (\w+)", CASES.read_text()))
-    page = PAGE.read_text()
-    assert alerts == set(re.findall(r"^\| `(Rota\w+)`", page, re.MULTILINE))
     assert set(re.findall(r"rota_\w+", alert_rules())) <= {sample.name for sample in Scrape(shop).samples}
 
 
