@@ -81,9 +81,9 @@ class SMTPPool:
         while (session := self._take_idle()) is not None:
             try:
                 return self._deliver(session, rendered, deadline)
-            except DeliveryPutOff as error:
-                # The connection died while idle or reached the server's message limit, so try another.
-                if session.sent or not (error.busy or session.sock is None):
+            except DeliveryPutOff:
+                # The connection may have died while idle or reached the server's message limit, so try another.
+                if session.sent:
                     raise
         return self._deliver(self._open(deadline), rendered, deadline)
 

@@ -37,8 +37,6 @@ class Session(TimedSMTP):
 
     def __init__(self, server: Server, step_timeout: float, total_timeout: float) -> None:
         super().__init__(server, step_timeout, total_timeout)
-        self.used = 0
-        """Number of messages attempted on this connection."""
         self.reusable = False
         """Whether the connection can send another message."""
         self.sent = False
@@ -57,7 +55,6 @@ class Session(TimedSMTP):
         """Send the message within `total_timeout` seconds, and return the outcome for each recipient."""
         self._start_deadline(total_timeout)
         self.reusable = False
-        self.used += 1
         self.sent = False
 
         def transact() -> Delivery:
