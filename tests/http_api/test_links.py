@@ -7,7 +7,9 @@ import pytest
 from starlette.testclient import TestClient
 
 from rota import ConfigError, WaitTimeout, current_job
-from rota.http import Api, Links
+from rota.http import Api, Links, signed
+from rota.http.problems import HttpError
+from rota.testing.contract.helpers import new
 
 OLD, NEW = "o" * 32, "n" * 32
 
@@ -30,16 +32,16 @@ def ask(memory):
 def test_a_link_allows_one_thing_on_one_job_until_it_expires(memory, client, ask, monkeypatch):
     job, other, links = ask.enqueue(), ask.enqueue(), Links(OLD)
     read, send = links.job(job), links.signal(job, "a/b c", value=False)
-    signed, path = read.partition("?")[2], f"/v1/jobs/{job.id}"
+    query, path = read.partition("?")[2], f"/v1/jobs/{job.id}"
     refused = [
         client.get(read.replace(job.id, other.id)),
         client.get(Links("x" * 32).job(job)),
         client.get(read.replace("=", "=9")),
         client.get(f"{path}?signature=é.é"),
         client.get(f"{path}?{send.partition('?')[2]}"),
-        client.get(f"/v1/jobs?{signed}"),
-        client.post(f"{path}/cancel?{signed}"),
-        client.post(f"{path}/signals/a?{signed}", json=True),
+        client.get(f"/v1/jobs?{query}"),
+        client.post(f"{path}/cancel?{query}"),
+        client.post(f"{path}/signals/a?{query}", json=True),
         client.post(send.replace("b%20c", "d")),
         client.post(send.replace(".ZmFsc2U.", ".dHJ1ZQ.")),
     ]
@@ -60,13 +62,15 @@ def test_a_link_shows_no_arguments_or_errors(memory, client):
         memory.drain(), job.result()
     responses = [client.get(links.job(job)), client.get(links.events(job)), client.post(links.signal(job, "a"), json=1)]
     assert [(each.status_code, "private" in each.text) for each in responses] == [(200, False), (200, False), (409, False)]
+    assert responses[-1].json()["detail"] == "the job has already finished"
 
 
 def test_a_provider_sends_its_body(memory, client, ask):
     job = ask.enqueue("private")
     link = Links(NEW).signal(job, "a/b c")
     assert client.get(link).status_code == 405
-    response = client.post(link, json=True)
+    response = client.post(link, json=True, headers={"Accept": "text/html"})
+    assert response.json()["sent"]
     assert (response.is_success, "private" in response.text) == (True, False)
     memory.drain()
     assert job.result() is True
@@ -77,7 +81,7 @@ def test_opening_a_link_sends_nothing_and_confirming_sends_only_its_value(memory
     yes, no = (links.signal(job, "a/b c", value=value) for value in (True, False))
     page = client.get(yes)
     assert ('<form method="post">' in page.text, page.headers["referrer-policy"]) == (True, "no-referrer")
-    assert "was sent" in client.post(no, content="true", headers=browser).text
+    assert "Your answer was sent" in client.post(no, content="true", headers=browser).text
     assert "already" in client.post(yes, headers=browser).text
     memory.drain()
     assert job.result() is False
@@ -109,3 +113,19 @@ def test_an_answer_after_the_timeout_is_reported_as_late(memory, client, reader)
         assert "The time was over" in client.post(link, headers={"Accept": "text/html"}).text
     else:
         assert client.post(link).json().items() >= {"sent": False, "late": True}.items()
+
+
+def test_a_signature_is_kept_out_of_the_access_log():
+    scope = {"query_string": b"wait=1&signature=abc"}
+    signed.take_signature(scope)
+    assert scope == {"query_string": b"wait=1", signed.SIGNATURE: "abc"}
+
+
+@pytest.mark.parametrize(("status", "title"), [(403, b"Nothing was sent"), (500, b"Try again")])
+def test_a_refusal_shows_whether_to_try_again(status, title):
+    page = signed.refusal(HttpError(status, "no", {"Retry-After": "1"}))
+    assert (page.status_code, title in page.body, page.headers["retry-after"]) == (status, True, "1")
+
+
+def test_a_link_to_a_missing_job_does_not_call_it_finished(client):
+    assert client.post(Links(NEW).signal(new().id, "a", value=True)).status_code == 404

@@ -1,0 +1,182 @@
+"""Secrets are hidden in a job's values and in its log, and nothing else is."""
+
+import json
+from dataclasses import dataclass
+from typing import NamedTuple, NewType
+
+import pytest
+from msgspec import Struct
+from msgspec.structs import replace
+
+from rota import ConfigError, Limit
+from rota.codec.previews import Cut
+from rota.rules.logs import CUT
+from rota.tasks.redaction import logs
+from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor, masked_json
+
+
+class Login(NamedTuple):
+    user: str
+    password: str
+
+
+class Card(Struct, array_like=True):
+    cvv: int
+
+
+@dataclass
+class Account:
+    logins: list[Login | None]
+
+
+Admin = NewType("Admin", Login)
+
+
+def row_of(app, job, **changes):
+    return replace(app.store.get([job.id])[0], **changes)
+
+
+def shown_log(arguments, lines):
+    text = json.dumps(arguments)
+    secrets = logs.secrets_in([(None, None), ("{", None), (text, Redactor().payload(text))])
+    return logs.masked(lines, logs.occurring(secrets, lines))
+
+
+def test_each_line_of_a_secret_is_hidden_in_a_log():
+    key = "-----BEGIN KEY-----\nMIIEvQ\n\n \nIBADAN"
+    lines = f"using {key} , done".splitlines()
+    assert shown_log({"private_key": key}, lines) == ["using [redacted]", "[redacted]", "", " ", "[redacted] , done"]
+
+
+@pytest.mark.parametrize(
+    ("secret", "line", "shown"),
+    [
+        ("abc", "abc abcd", "[redacted] abcd"),
+        ("abcd", "xabcdx", "x[redacted]x"),
+        ("it's", repr("\"it's"), "'\"[redacted]'"),
+        ("sésame", json.dumps("sésame"), '"[redacted]"'),
+        ("YWJjZA==", "abcd", "[redacted]"),
+        ("YWJj", "abc", "abc"),
+        ({"pins": [737, None, True]}, "737 None True", "[redacted] None True"),
+        ("hunter2", f"a hunt{CUT}", f"a [redacted]{CUT}"),
+        ("hunter2", f"a hunt ends{CUT}", f"a hunt ends{CUT}"),
+        ("hunter2", "hunter2 on a hunt", "[redacted] on a hunt"),
+    ],
+)
+def test_a_log_hides_each_spelling_of_a_secret(secret, line, shown):
+    assert shown_log({"users": [{"name": "adele", "password": secret}]}, ["adele", line]) == ["adele", shown]
+
+
+def test_a_log_with_too_many_secrets_is_hidden_whole(monkeypatch):
+    monkeypatch.setattr(logs, "_MAX_SECRETS", 1)
+    arguments = {"passwords": ["first", "second"]}
+    assert shown_log(arguments, ["first", "ok"]) == [REDACTED, "ok"]
+    assert shown_log(arguments, ["first second", "ok"]) == [REDACTED, REDACTED]
+
+
+def test_a_secret_word_counts_only_at_the_end_of_a_word():
+    secret = ["PGPASSWORD", "apiKey", "secretkey", "tokenType", "TOKENType", "TOKEN_a", "pwd2", "access_tokens", "密码a"]
+    plain = ["tokens", "tokenizer", "TOKENIZER", "TOKENizer", "secretary", "user"]
+    assert list(filter(Redactor(words=["密码"]).is_secret, secret + plain)) == secret
+    assert [Redactor().is_secret(key, 9) for key in ("max_tokens", "token", "secret_tokens")] == [False, True, True]
+
+
+def test_an_app_can_add_secret_words():
+    assert [Redactor(words=words).has_own_words for words in ([], ["iban"])] == [False, True]
+    with pytest.raises(ConfigError, match="needs a letter"):
+        Redactor(words=["_"])
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ('["Cookie", "a"]', ["Cookie", REDACTED]),
+        ('[["a cookie", "a"], ["cookie", "a", "b"], [1, 2]]', [["a cookie", "a"], ["cookie", "a", "b"], [1, 2]]),
+        ('{"name": "Cookie", "value": "a"}', {"name": "Cookie", "value": REDACTED}),
+        ('{"key": "Accept", "value": "a"}', {"key": "Accept", "value": "a"}),
+        ('{"password": "a', "[unreadable]"),
+        (Cut('{"value":"a","na'), {"value": "[not shown]", "…": "[not shown]"}),
+        (Cut('[{"user":"a","na'), [{"user": "a"}, "[not shown]"]),
+        (Cut('"ab'), "ab…"),
+    ],
+)
+def test_headers_and_incomplete_values_show_no_secret(text, shown):
+    assert Redactor().payload(text) == shown
+
+
+@pytest.mark.parametrize(("opening", "closing"), [("[", "]"), ('{"a":', "}")])
+def test_a_value_that_is_nested_too_deeply_is_hidden(opening, closing):
+    text = opening * 60 + '{"password":"hunter2"}' + closing * 60
+    assert masked_json(text, Redactor().payload(text)) == f'{opening * 51}"{TOO_DEEP}"{closing * 51}'
+    assert shown_log(json.loads(text), ["ok"]) == ["ok"]
+
+
+def test_json_is_rewritten_only_if_it_is_cut_or_has_a_secret():
+    assert masked_json("[1.10]", [1.1]) == "[1.10]"
+    assert masked_json(Cut("[1,2"), [1]) == "[1]"
+
+
+def test_annotations_name_the_secret_fields_of_arrays(memory):
+    @memory.task
+    def pay(account: Account, card: Card, admin: Admin) -> Login: ...
+
+    login = Login("ada", "hunter2")
+    job = pay.enqueue(account=Account([login]), card=Card(737), admin=login)
+    shown = Redactor(memory.tasks).job(row_of(memory, job, result=json.dumps(login), context='{"token":"a"}', fair="acme"))
+    hidden = ["ada", REDACTED]
+    assert json.loads(shown.args) == {"account": {"logins": [hidden]}, "card": [REDACTED], "admin": hidden}
+    assert (json.loads(shown.result), json.loads(shown.context), shown.fair) == (hidden, {"token": REDACTED}, "acme")
+
+
+@pytest.mark.parametrize(
+    ("args", "shown"),
+    [
+        ('{"*":["ada","a",1]}', {"*": ["ada", REDACTED, 1]}),
+        ('{"user":"ada","*":["a"]}', {"user": "ada", "*": [REDACTED]}),
+        (Cut('{"*":["a"],"us'), {"*": [REDACTED], "…": "[not shown]"}),
+        (Cut('{"password":"a","*":["ada"],"x'), {"password": REDACTED, "*": ["ada"], "…": "[not shown]"}),
+        ('[{"token":"a"}]', [{"token": REDACTED}]),
+        (b"{}", "[unreadable]"),
+    ],
+)
+def test_unnamed_arguments_are_hidden_by_the_names_of_their_parameters(memory, args, shown):
+    login = memory.task(name="login")(lambda user, password, *rest, token=None: None)
+    redactor = Redactor(memory.tasks)
+    assert redactor.arguments(row_of(memory, login.enqueue("ada", "a"), args=args)) == shown
+    assert redactor.parameter_names() == {"user", "password", "rest"}
+
+
+def test_a_search_sees_no_secret_and_no_field_of_tracing(memory):
+    login = memory.task(name="login")(lambda user: None)
+    job = login.using(metadata={"shop": "acme", "token": "a", "traceparent": "b"}).enqueue("ada")
+    row = row_of(memory, job, args='{"*":["ada"],"secret_envelope":"c"}')
+    row = replace(row, context=json.dumps(json.loads(row.context) | {"locale": "de"}, separators=(",", ":")))
+    redactor = Redactor(memory.tasks)
+    assert redactor.tags(row) == {"shop": "acme"}
+    assert redactor.searchable(row) == [{}, {"user": "ada"}, ["ada"], {"locale": "de"}, {"shop": "acme", "token": REDACTED}]
+    assert redactor.positional_names("login", {"user": "ada"}) == []
+    assert Redactor().searchable(replace(row, context=None)) == [{}, ["ada"]]
+    assert redactor.searchable(replace(row, args="[1]", context="[2]")) == [[1]]
+
+
+@pytest.mark.parametrize(("key", "shown"), [(lambda token: token, REDACTED), (lambda user: user, "adele")])
+def test_keys_that_are_made_from_a_secret_are_hidden(memory, key, shown):
+    memory.task(name="other", concurrency=Limit(1, key=lambda token: token))(lambda token: None)
+
+    @memory.task(fair=key, rate=Limit("1/h", key=key, name="api"))
+    def call(user, token): ...
+
+    first, held = (call.enqueue("adele", "adele") for _ in range(2))
+    memory.drain()
+    redactor = Redactor(memory.tasks)
+    assert redactor.job(row_of(memory, held)).fair == shown
+    assert ("adele" in " ".join(redactor.sentences(held.explain()))) == (shown == "adele")
+    assert redactor.sentences(finished := first.explain()) == finished.sentences
+    assert Redactor().hides_keys("call by token")
+
+
+def test_a_job_without_secrets_is_shown_as_it_is(memory):
+    memory.task(name="other", fair=lambda token: token)(lambda token: None)
+    row = row_of(memory, memory.named("plain").enqueue(1), context=None)
+    redactor = Redactor(memory.tasks)
+    assert (redactor.job(row), redactor.result(row), redactor.tags(row)) == (row, None, {})
