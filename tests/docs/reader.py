@@ -28,6 +28,7 @@ ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 WALKTHROUGHS = [
     DOCS / "getting-started" / "tutorial.md",
+    DOCS / "reference" / "formats.md",
     *(page for page in sorted((DOCS / "how-to").glob("*.md")) if "\n$ rota worker" in page.read_text("utf-8")),
 ]
 CLONE = "path/to/rota"

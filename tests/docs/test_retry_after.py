@@ -1,15 +1,15 @@
-"""The how-to for rate limits reads both forms of `Retry-After`."""
+"""The guide to rate limits reads both forms of `Retry-After`."""
 
 import re
 import time
 from email.utils import formatdate
 from pathlib import Path
 
-GUIDE = Path(__file__).parents[2] / "docs/how-to/rate-limited-api.md"
+GUIDE = Path(__file__).parents[2] / "docs/tasks/limits.md"
 
 
 def test_it_reads_seconds_and_a_date():
-    code = re.search(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)[1]
+    code = "".join(re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL))
     names = {"__name__": "tasks"}
     exec(code.replace("sqlite:///jobs.db", "memory://"), names)
     with names["app"], names["crm"]:

@@ -43,7 +43,7 @@ def enqueue(db, arguments):
 
 def examples():
     """Return the SQL blocks of the manual's page. The last grants the privileges."""
-    page = (Path(__file__).parents[3] / "docs/tasks/sql-enqueue.md").read_text()
+    page = (Path(__file__).parents[3] / "docs/tasks/transactional-enqueue.md").read_text()
     return re.findall(r"```sql\n(.*?)```", page, re.DOTALL)
 
 
