@@ -14,7 +14,9 @@
 -- fragment: await_all
 -- Mark these jobs as awaited, and return the ids of those that are unfinished.
 update rota_jobs set awaited = true where id in :ids;
-select json_group_array(json_array(id)) as packed from rota_jobs where id in :ids
+select json_group_array(json_array(id)) as packed
+from rota_jobs
+where id in :ids
 
 -- name: await_unlocked
 -- Mark the unfinished jobs among these as awaited, and return their ids. On SQLite this is the same as `await`.
