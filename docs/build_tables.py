@@ -1,4 +1,4 @@
-"""Regenerate the state diagram and the table of retry delays in the documentation.
+"""Regenerate the state diagram in the documentation.
 
     python docs/build_tables.py
 
@@ -11,20 +11,9 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from rota import retries
-from rota._utils.clock import SECOND
 from rota.model import FINAL, TRANSITIONS, State
 
 DOCS = Path(__file__).parent
-POLICIES = (
-    "Polynomial()",
-    "Polynomial(power=2)",
-    "Exponential()",
-    "Exponential(10, factor=3)",
-    "Fixed(30)",
-    "Waits([1, 5, 30])",
-)
-"""The policies whose waits a table shows."""
 
 
 def pages() -> dict[Path, str]:
@@ -55,18 +44,7 @@ def states() -> str:
     return "\n".join(["```mermaid", "stateDiagram-v2", *begins, *lines, *ends, "```", ""])
 
 
-def waits() -> str:
-    """Return a table with each policy's delays after the first failed attempts."""
-    attempts = (1, 2, 3, 4, 5, 6, 10)
-    rows = ["| Policy | " + " | ".join(map(str, attempts)) + " |", "|---" * (len(attempts) + 1) + "|"]
-    for text in POLICIES:
-        policy = eval(text, vars(retries))  # noqa: S307  # constants from POLICIES
-        found = [policy.wait(attempt, ValueError(), 0.5) / SECOND for attempt in attempts]
-        rows.append(f"| `{text}` | " + " | ".join(f"{wait:,.10g}" for wait in found) + " |")
-    return "\n".join(rows) + "\n"
-
-
-BLOCKS = {"states": states, "waits": waits}
+BLOCKS = {"states": states}
 """The generator of each block, by marker name."""
 
 
