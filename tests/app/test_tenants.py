@@ -10,8 +10,8 @@ from rota.app import schedule_names
 from rota.model import Filter
 from rota.model.batches import Group, group_in, in_subgroup, with_group
 from rota.model.context_facts import METADATA
-from rota.rules.options import NAME_LIMIT
-from rota.rules.tenants import Reach, Tenant, prefix_of, scoped_job, scoped_name, tenant_of, with_tenant
+from rota.rules.options import NAME_LIMIT, Options
+from rota.rules.tenants import Reach, Tenant, named_tenant, prefix_of, scoped_job, scoped_name, tenant_of, with_tenant
 from rota.stores.tenant_view import is_confined, tenant_view
 from rota.testing.contract.helpers import new
 
@@ -176,3 +176,15 @@ def test_a_name_does_not_mean_the_schedule_of_another_task(app):
     assert stored(app, "daily") == "daily"
     with pytest.raises(ConfigError):
         stored(app, "")
+
+
+def test_a_name_that_only_deleted_tenants_share_is_ambiguous(app):
+    for tenant in ("acme", "beta"):
+        save(app, "daily", tenant)
+    app._hooks.existing_tenants = lambda tenants: set()
+    with pytest.raises(ConfigError, match="for several tenants"):
+        stored(app, "daily")
+
+
+def test_the_options_of_a_call_can_name_its_tenant():
+    assert named_tenant(Options(metadata=(("tenant", "acme"),))) == "acme"

@@ -8,6 +8,7 @@ from rota.http import scopes
 from rota.http.access import SCOPED_OPTIONS, Grant
 from rota.http.problems import HttpError
 from rota.model.batches import Group, group_in, with_group
+from rota.model.context_facts import OWNER
 from rota.testing.contract.helpers import new
 
 
@@ -55,3 +56,8 @@ def test_unnamed_arguments_do_not_stand_for_a_fixed_keyword(memory):
     with pytest.raises(HttpError):
         scopes.with_fixed_arguments(grant, task, ids, {"shop": Raw(b"2")})
     assert scopes.missing_parameter(Grant("ada", arguments={"ids": 1}), task) == "ids"
+
+
+def test_a_context_is_shown_without_its_owner():
+    record = {"context": {OWNER.name: "bo", "locale": "de"}}
+    assert scopes.as_shown(Grant("ada"), new(), record) == {"context": {"locale": "de"}}

@@ -1,5 +1,6 @@
 """A message is sent once, and leaves its connection fit for the next message or closed."""
 
+import os
 import threading
 from contextlib import ExitStack, closing, redirect_stdout
 from types import SimpleNamespace
@@ -14,6 +15,8 @@ from rota.mail import DeliveryFailed, DeliveryPutOff
 from rota.mail.message.letter import RenderedMessage
 from rota.mail.transports import pool
 from rota.mail.transports.console import ConsoleTransport
+from rota.mail.transports.file import FileTransport
+from rota.mail.transports.smtp import _local_hostname
 from rota.mail.transports.url import Server, parse_transport_url
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -240,3 +243,39 @@ def test_the_console_needs_neither_a_text_nor_a_standard_output(capsys):
     assert f"Subject: Logo\n(recipients: {ADA})\n\n(no text)\n" in capsys.readouterr().out
     with redirect_stdout(None):
         assert ConsoleTransport().send(image).accepted == (ADA,)
+
+
+def test_every_wait_on_the_socket_gets_the_step_timeout(connect, monkeypatch):
+    _, smtp = connect()
+    timeouts = []
+    monkeypatch.setattr("rota.mail.transports.smtp_client.monotonic", lambda: 5_000.0)
+    monkeypatch.setattr("socket.socket.settimeout", lambda _, seconds: timeouts.append(seconds))
+    smtp.send(LETTER)
+    assert set(timeouts) == {PATIENCE, STEP}
+    assert timeouts == sorted(timeouts), "only the reply to the message may take longer"
+
+
+def test_a_fork_forgets_its_parents_connections_without_quit(connect):
+    server, smtp = connect()
+    smtp.send(LETTER)
+    [inherited] = smtp._idle
+    smtp._timer.cancel()
+    smtp._in_use = 1
+    smtp._reset_after_fork()
+    assert (inherited.sock, smtp._in_use, smtp._timer, server.commands[-1]) == (None, 0, None, "DATA")
+
+
+def test_an_ipv6_address_is_marked_in_the_greeting(monkeypatch):
+    monkeypatch.setattr("socket.gethostname", lambda: "shop")
+    assert _local_hostname(SimpleNamespace(getsockname=lambda: ("fe80::1%eth0", 1))) == "[IPv6:fe80::1]"
+
+
+def test_a_message_that_does_not_reach_the_disk_leaves_no_file(tmp_path, monkeypatch):
+    def full(descriptor):
+        assert os.fstat(descriptor).st_size
+        raise OSError("disk full")
+
+    monkeypatch.setattr(os, "fsync", full)
+    with pytest.raises(DeliveryPutOff, match="disk full"):
+        FileTransport(tmp_path).send(LETTER)
+    assert list(tmp_path.iterdir()) == []

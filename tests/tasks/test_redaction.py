@@ -7,6 +7,7 @@ from typing import NamedTuple, NewType
 import pytest
 from msgspec import Struct
 from msgspec.structs import replace
+from typing_extensions import TypeAliasType
 
 from rota import ConfigError, Limit
 from rota.codec.previews import Cut
@@ -30,6 +31,7 @@ class Account:
 
 
 Admin = NewType("Admin", Login)
+Payment = TypeAliasType("Payment", Card)
 
 
 def row_of(app, job, **changes):
@@ -118,7 +120,7 @@ def test_json_is_rewritten_only_if_it_is_cut_or_has_a_secret():
 
 def test_annotations_name_the_secret_fields_of_arrays(memory):
     @memory.task
-    def pay(account: Account, card: Card, admin: Admin) -> Login: ...
+    def pay(account: Account, card: Payment, admin: Admin) -> Login: ...
 
     login = Login("ada", "hunter2")
     job = pay.enqueue(account=Account([login]), card=Card(737), admin=login)

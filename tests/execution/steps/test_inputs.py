@@ -5,6 +5,7 @@ import io
 import itertools
 import threading
 from collections import defaultdict, namedtuple
+from contextlib import contextmanager
 from functools import partial, wraps
 from pathlib import Path
 from unittest.mock import MagicMock
@@ -42,6 +43,11 @@ def load(*rows, **options): ...
 
 def wrapper_of(rows):
     return wraps(load)(lambda: rows)
+
+
+@contextmanager
+def decorated():
+    yield
 
 
 def noted(function, *args, **kwargs):
@@ -181,3 +187,7 @@ def test_no_code_of_an_input_runs():
 
     inputs = noted(Proxy())
     assert (inputs.are_used(), calls) == (False, [])
+
+
+def test_a_decorated_function_of_another_module_outlives_the_task():
+    assert decorated in Lasting(wraps)
