@@ -155,6 +155,11 @@ def test_pages_of_the_public_schema_have_each_schedule_once(app, deletes):
     assert listed(app, after=after) == []
 
 
+def test_a_page_that_ends_at_a_deleted_tenants_schedule_is_followed_by_its_namesake(app):
+    save(app, "orphan", "beta")
+    assert listed(app, after=("poll", "rota.tenant:gone:orphan")) == ["orphan"]
+
+
 @pytest.mark.parametrize("deleted", ["acme", "beta"])
 def test_a_schedule_that_loses_its_prefix_between_pages_is_not_listed_again(app, deleted):
     for tenant in ("acme", "beta"):

@@ -20,7 +20,7 @@ ONLY_QUICK = {
     "mail": ("sending", "transports"),
     "metrics": ("exposition",),
     "simulation": ("cost",),
-    "stores/postgres": ("lock_order", "notifications", "permit_counters", "row_locks", "url"),
+    "stores/postgres": ("lock_order", "notifications", "row_locks", "url"),
     "stores/redis": ("gates", "limits", "scripts", "store", "url"),
     "stores/transactions": ("guarantees", "step_fence", "steps"),
     "testing": ("enqueued", "fresh_store"),

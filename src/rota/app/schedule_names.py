@@ -72,7 +72,8 @@ def listed_in_public(
             remaining = remaining[: wanted.limit + 1]  # the last page may have had all schedules of the first name
         on_page = set(remaining)
         renamed = _listed_names(client, on_page)
-        is_start_deleted = wanted.after not in keys
+        listed = {(task, shown) for (task, _), shown in renamed.items()}
+        is_start_deleted = wanted.after not in keys and wanted.after not in listed
         page = []
         for key in keys:
             # The last page had this schedule with its prefix, which it loses if the caller deletes its namesakes.
