@@ -6,6 +6,7 @@ import asyncio
 import sys
 from collections import deque, namedtuple
 from contextvars import Context
+from types import SimpleNamespace
 
 import psycopg
 import pytest
@@ -175,6 +176,26 @@ def test_a_conflict_of_a_step_without_retries_loses_no_rows(work: Work, change: 
     restock.enqueue()
     work.app.drain()
     assert calls == [[1], [1]]
+
+
+@PSYCOPG
+def test_a_lasting_argument_that_has_moved_is_rewound_by_the_task(work: Work) -> None:
+    offsets, cursor = [], SimpleNamespace()
+
+    @work.app.task
+    def restock() -> None:
+        def load(position: SimpleNamespace) -> None:
+            offsets.append(position.offset)
+            position.offset += 1
+            if len(offsets) == 1:
+                work.db.get().execute(DEADLOCK)
+
+        cursor.offset = 0
+        current_job().step("load", load, cursor)
+
+    restock.enqueue()
+    work.app.drain()
+    assert offsets == [0, 0]
 
 
 @PSYCOPG

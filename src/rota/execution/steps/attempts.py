@@ -94,7 +94,7 @@ class StepAttempts:
         self._lasting = Lasting(run.attempt.task.function)
         max_attempts = run.job.max_attempts if self._options is None else self._options.max_attempts
         if max_attempts > 1 and (options is not None or declared_transactions):
-            inputs.note_state(self._lasting)
+            inputs.note_state(self._lasting, has_retries=options is not None)
         if options is not None:
             call.has_attempts = True
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
