@@ -146,7 +146,7 @@ def log_startup(app: App, store: Store, row: WorkerRow, weights: Mapping[str, in
 
 def _log_overrides(app: App, store: Store) -> None:
     """Log the limits whose size is not the declared one, because an override survives the deploy that changes the code."""
-    if app._limit_registry is None:
+    if app._limit_registry is None or not log.isEnabledFor(logging.INFO):
         return
     declared = app._limit_registry.sizes({})
     overridden = [
