@@ -22,7 +22,7 @@ _EXTREMES = {"min": "max", "max": "min"}
 _LUA_WHEN = {"true": ("(", " or redis.log(3, 'probe @'))"), "false": ("(", " and not redis.log(3, 'probe @'))")}
 _LUA_CONDITION = re.compile(r"^(?:(?!--).)*?\b(?:else)?if ((?s:.*?))\sthen\b", re.MULTILINE)
 _SQL_GUARD = re.compile(
-    r"\b(?:where|and|on|when)\s+\(?(?=((?:\w+\.)?"
+    r"(?:\b(?:where|and|on|when)\s+| \n)\(?(?=((?:\w+\.)?"  # a fragment begins after its blanked comment
     r"(?:worker|claim|started|state|stage|waits|lease_until|expires_at|due|look_at|settled_at|next_at|version|outcome|data)"
     r"(?: \|\| ''| \+ 0)? (?:[<>=]+|is|in|not in) ))"
 )
