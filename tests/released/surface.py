@@ -31,6 +31,8 @@ def describe(value: object) -> dict[str, Any]:
     if value.__name__ == "StoreContract":
         return {"members": {name: {} for name in dir(value) if name.startswith("test_")}}
     names = {name for base in value.__mro__ if _is_ours(base) for name in vars(base)}
+    if names.isdisjoint({"__exit__", "__aexit__"}):
+        names -= {"__enter__", "__aenter__"}  # alone, they only word an error, and depend on Python's version
     public = sorted(name for name in names if not name.startswith("_") or name in SPECIAL_METHODS)
     description: dict[str, Any] = {"members": {name: _member(value, name) for name in public}}
     if fields := fields_of(value):
