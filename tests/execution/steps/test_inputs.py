@@ -6,6 +6,8 @@ import itertools
 import threading
 from collections import defaultdict, namedtuple
 from contextlib import contextmanager
+from datetime import UTC, datetime, timedelta, timezone
+from decimal import Decimal
 from functools import partial, wraps
 from pathlib import Path
 from unittest.mock import MagicMock
@@ -17,6 +19,7 @@ from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.snapshot import Lasting
 
 Pair = namedtuple("Pair", "first second")
+NOON = datetime(2026, 1, 1, 12, tzinfo=UTC)
 
 
 class Box:
@@ -96,7 +99,15 @@ def test_a_change_is_found_at_any_depth(holder):
 
 @pytest.mark.parametrize(
     ("old", "new", "is_same"),
-    [([1.5], [float("1.5")], True), (1, True, False), ([1], (1,), False), ([1], [1, 2], False), (Box(1), Box(1), False)],
+    [
+        ([1.5], [float("1.5")], True),
+        (1, True, False),
+        ([1], (1,), False),
+        ([1], [1, 2], False),
+        (Box(1), Box(1), False),
+        (Decimal("1.5"), Decimal("1.50"), False),
+        (NOON, NOON.astimezone(timezone(timedelta(hours=1))), False),
+    ],
 )
 def test_plain_data_is_compared_by_value_and_objects_by_identity(old, new, is_same):
     box = Box(old)

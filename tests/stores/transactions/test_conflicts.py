@@ -180,17 +180,17 @@ def test_a_conflict_of_a_step_without_retries_loses_no_rows(work: Work, change: 
 
 @PSYCOPG
 def test_a_lasting_argument_that_has_moved_is_rewound_by_the_task(work: Work) -> None:
-    offsets, cursor = [], SimpleNamespace()
+    offsets, cursor = [], SimpleNamespace(page=SimpleNamespace())
 
     @work.app.task
     def restock() -> None:
         def load(position: SimpleNamespace) -> None:
-            offsets.append(position.offset)
-            position.offset += 1
+            offsets.append(position.page.offset)
+            position.page.offset += 1
             if len(offsets) == 1:
                 work.db.get().execute(DEADLOCK)
 
-        cursor.offset = 0
+        cursor.page.offset = 0
         current_job().step("load", load, cursor)
 
     restock.enqueue()

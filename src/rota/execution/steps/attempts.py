@@ -91,7 +91,9 @@ class StepAttempts:
         """Why the next call needs a new run of the task, and the remedy."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
-        self._lasting = Lasting(run.attempt.task.function)
+        # A step without retries was not written to be called twice. A lasting object that it is passed may have a position
+        # that the task has set, such as a browser's page, so that object is judged like any other.
+        self._lasting = Lasting(run.attempt.task.function, among=inputs.own_objects() if options is None else None)
         max_attempts = run.job.max_attempts if self._options is None else self._options.max_attempts
         if max_attempts > 1 and (options is not None or declared_transactions):
             inputs.note_state(self._lasting, has_retries=options is not None)
@@ -244,8 +246,7 @@ class StepAttempts:
         job, task = self._run.job, self._run.attempt.task
         if task.at_most_once:
             return not self._inputs.are_used()
-        is_in_branch = self._call.flow is not self._run.attempt.thread_or_task
-        if is_in_branch and self._call.has_attempts and self._inputs.have_only_grown():
+        if self._call.flow is not self._run.attempt.thread_or_task and self._inputs.have_only_grown():
             return True  # other branches may collect their results there, and a replay would skip their saved steps
         if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):
             return self._inputs.seem_untouched(self._lasting)

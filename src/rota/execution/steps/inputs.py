@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Mapping
 from contextlib import suppress
 from functools import partial
 from io import IOBase
-from types import BuiltinMethodType, MethodType
+from types import FunctionType, MethodType
 from typing import Any
 
 from rota.codec.steps.arguments import StepArguments
@@ -31,20 +31,25 @@ class StepInputs:
         self._kwargs = kwargs
         self.arguments = StepArguments(function, args, kwargs)
         """The arguments, with their digest from before the function could change them."""
-        self._lasting_arguments: list[object] = []
         self._reached: list[Any] = []
         self._lengths: list[tuple[Sized, int]] = []
         self._before: Snapshot | None = None
 
     def note_state(self, lasting: Lasting, *, has_retries: bool = True) -> None:
-        """Take the snapshot, and remember the members of objects, which may be lasting ones. Call this before the function."""
-        self._before = self._snapshot(lasting)
+        """Take the snapshot. With retries, also remember the members of lasting objects. Call this before the function."""
+        self._before = self._snapshot(lasting, ends_at_opaque=not has_retries)
         if has_retries:
-            self._reached = self._reachable()
-        else:
-            self._lasting_arguments = [each for each in map(_owner, (*self._args, *self._kwargs.values())) if each in lasting]
-            self._reached = _with_members(self._lasting_arguments)
-        self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
+            self._reached = list(self._reachable())
+            self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
+
+    def own_objects(self) -> list[object]:
+        """Return the function, and the object, variables and defaults that it holds itself."""
+        function = self._function
+        if type(function) is MethodType:
+            return [function.__self__]
+        if type(function) is not FunctionType:
+            return [function]
+        return [function, *closure_values(function), *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
@@ -61,8 +66,7 @@ class StepInputs:
             return f"Rota cannot tell whether it has changed an input of the class {self._before.incomplete[0].__name__}"
         if (changed := self._before.first_change(self._snapshot(lasting))) is not None:
             return f"an input of the class {changed.__name__} has changed"
-        # The snapshot skips lasting objects, which the task may fill or rewind before the step.
-        if self.are_used() or (self._lasting_arguments and not self._are_as_noted(_with_members(self._lasting_arguments))):
+        if self.are_used():  # the snapshot skips lasting objects, which the task may fill or rewind before the step
             classes = " or ".join(type(each).__name__ for each in self.objects() if not is_constant(each))
             return f"it may have used up an input of the class {classes or type(self._function).__name__}"
         return None
@@ -81,41 +85,31 @@ class StepInputs:
         A reassigned value may be a position in the input, such as the offset of a pager. The objects that the task has made
         are compared at any depth, as far as their state can be read.
         """
-        if self.are_used():
+        if self.are_used() or any(len(container) != length for container, length in self._lengths):
             return False
         if self._before is None or any(map(_is_consumable, self._before.opaque)):
             return False
         if self._before.first_change(self._snapshot(lasting)) is not None:
             return False
-        return self._are_as_noted(self._reachable())
-
-    def _are_as_noted(self, reached: list[Any]) -> bool:
-        has_same_lengths = all(len(container) == length for container, length in self._lengths)
-        return has_same_lengths and list(map(id, reached)) == list(map(id, self._reached))
+        return list(map(id, self._reachable())) == list(map(id, self._reached))
 
     def _are_consumed(self) -> bool:
         has_shrunk = any(len(container) < length for container, length in self._lengths)
         return has_shrunk or any(map(_is_consumable, self._reachable()))
 
-    def _snapshot(self, lasting: Lasting) -> Snapshot:
-        return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting)
+    def _snapshot(self, lasting: Lasting, *, ends_at_opaque: bool = False) -> Snapshot:
+        return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting, ends_at_opaque=ends_at_opaque)
 
-    def _reachable(self) -> list[Any]:
-        """Return the function, its objects and its defaults, and their members and attributes."""
+    def _reachable(self) -> Iterator[Any]:
+        """Yield the function, its objects and its defaults, and their members and attributes."""
         function = plain_function(self._function)
         defaults = None if function is None else function.__defaults__
-        return _with_members([self._function, *self.objects(), *(defaults or ())])
+        for each in (self._function, *self.objects(), *(defaults or ())):
+            yield each
+            yield from _members(each)
 
     def _have_changed(self) -> bool:
         return StepArguments(self._function, self._args, self._kwargs).digest != self.arguments.digest
-
-
-def _owner(argument: Any) -> object:
-    return argument.__self__ if type(argument) in (MethodType, BuiltinMethodType) else argument
-
-
-def _with_members(values: list[Any]) -> list[Any]:
-    return [each for value in values for each in (value, *_members(value))]
 
 
 def _members(value: Any) -> list[object]:

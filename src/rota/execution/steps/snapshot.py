@@ -30,10 +30,14 @@ _FUNCTIONS = (FunctionType, MethodType, BuiltinMethodType)
 
 
 class Lasting:
-    """The objects that outlive a run of a task, such as a client in a global variable. A new run would get the same ones."""
+    """The objects that outlive a run of a task, such as a client in a global variable. A new run would get the same ones.
 
-    def __init__(self, task_function: Callable[..., Any]) -> None:
+    With `among`, only those of these objects count, besides classes and the functions of modules.
+    """
+
+    def __init__(self, task_function: Callable[..., Any], among: Iterable[object] | None = None) -> None:
         self._task_function = task_function
+        self._among = among
 
     def __contains__(self, value: Any) -> bool:
         if issubclass(type(value), type):
@@ -49,16 +53,19 @@ class Lasting:
         """By `id`: the task function's global and enclosing variables, and the values of the process's resources."""
         function = inspect.unwrap(self._task_function)
         values = [*getattr(function, "__globals__", {}).values(), *closure_values(function), *resource_values()]
-        return {id(value): value for value in values}
+        variables = {id(value): value for value in values}
+        if self._among is None:
+            return variables
+        return {id(value): value for value in self._among if id(value) in variables}
 
 
 class Snapshot:
     """All objects that some values refer to, directly or not. Taking a snapshot runs none of their code.
 
-    It stops at `lasting` objects.
+    It does not look inside `lasting` objects. With `ends_at_opaque`, it spares the cost of reading on once it is incomplete.
     """
 
-    def __init__(self, roots: Iterable[object], lasting: Lasting) -> None:
+    def __init__(self, roots: Iterable[object], lasting: Lasting, *, ends_at_opaque: bool = False) -> None:
         self._lasting = lasting
         self._objects = list(roots)
         self._inputs = list(self._objects)
@@ -69,7 +76,7 @@ class Snapshot:
         """The objects whose state cannot be read, such as iterators and those of C extensions."""
         self.incomplete: list[type] = []
         """The classes of the inputs that have an opaque object, or too many objects."""
-        self._expand()
+        self._expand(ends_at_opaque)
 
     def first_change(self, later: Snapshot) -> type | None:
         """Return the class of the first input that has changed, or `None` if none has."""
@@ -79,7 +86,7 @@ class Snapshot:
                 return type(self._inputs[index])
         return None
 
-    def _expand(self) -> None:
+    def _expand(self, ends_at_opaque: bool) -> None:
         """Add the members of each object, and theirs in turn, until there are too many."""
         seen: set[int] = set()
         for index, value in enumerate(self._objects):  # the list grows meanwhile
@@ -92,6 +99,8 @@ class Snapshot:
             if (members := _members(value)) is None:
                 self.opaque.append(value)
                 self.incomplete.append(type(source))
+                if ends_at_opaque:
+                    return
                 continue
             if len(self._objects) + len(members) > _MAX_VALUES:
                 self.incomplete.append(type(source))
@@ -108,8 +117,10 @@ def _is_same(old: object, new: object, *, has_members: bool) -> bool:
     kind = type(old)
     if kind is not type(new):
         return False
-    if kind in _IMMUTABLE:
+    if kind in (str, bytes, int):
         return old == new
+    if kind in _IMMUTABLE:
+        return repr(old) == repr(new)  # equal values can differ in their time zone, precision or sign
     return has_members and kind in (dict, *_COLLECTIONS)
 
 
