@@ -21,7 +21,8 @@ pytestmark = pytest.mark.slow
 DOCS = Path(__file__).parents[2] / "docs" / "stores"
 POSTGRES = (DOCS / "migrations.md").read_text("utf-8")
 REDIS = (DOCS / "redis.md").read_text("utf-8")
-OPTIONAL_TABLES = re.findall(r"^\| `(rota_\w+)` \|", POSTGRES, re.MULTILINE)
+OPTIONAL_TABLES = ["rota_finished_counts", "rota_watches", "rota_metrics"]
+"""The tables that the guide lets a role go without."""
 
 
 def use_every_feature(url: str, *, history: bool = True) -> None:

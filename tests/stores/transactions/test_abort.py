@@ -16,7 +16,7 @@ import psycopg
 import pytest
 from django.db.transaction import atomic
 from psycopg_pool import AsyncConnectionPool, ConnectionPool, PoolTimeout
-from sqlalchemy import NullPool, text
+from sqlalchemy import NullPool, StaticPool, text
 from sqlalchemy.orm import Session
 
 from rota import Rota, current_job
@@ -350,6 +350,28 @@ def test_a_psycopg_pool_under_sqlalchemy_gets_a_dropped_connection_back(postgres
     ):
         check_the_pool_is_free_while_work_is_stuck(postgres_shop, db, write, partial(write_through, pool), caplog)
         assert (pool.get_stats().get("returns_bad"), pool.max_size) == (1, 1)
+
+
+def test_a_connection_that_sqlalchemy_only_borrows_is_returned_once(postgres_shop: Shop, caplog) -> None:
+    @postgres_shop.app.transaction
+    def db():
+        with (
+            pool.connection() as raw,
+            an_engine(postgres_shop.url, poolclass=StaticPool, creator=lambda: raw) as engine,
+            engine.begin() as connection,
+        ):
+            yield connection
+
+    @postgres_shop.app.task(max_attempts=1)
+    def pay() -> None:
+        db.get().execute(text(postgres_shop.order(1)))
+        interrupt()
+        eventually(lambda: "is disconnected" in caplog.text)
+
+    with ConnectionPool(postgres_shop.url, min_size=1, close_returns=True, open=False) as pool:
+        pay.enqueue()
+        postgres_shop.app.run_one()
+        assert pool.get_stats().get("returns_bad") == 1
 
 
 def test_an_async_psycopg_pool_under_sqlalchemy_gets_a_dropped_connection_back(postgres_shop: Shop, caplog) -> None:

@@ -124,17 +124,21 @@ def enlarge_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStac
         undo.callback(lambda: run_coroutine_threadsafe(_aresize(pool, -1), loop))
 
 
-def return_to_pool(connection: Any, loop: AbstractEventLoop | None) -> None:
-    """Return a dropped connection to a psycopg pool that relies on `close`, which does nothing on such a connection."""
+def return_to_pool(connection: Any, loop: AbstractEventLoop | None, undo: ExitStack) -> None:
+    """When `undo` closes, return a dropped connection to its psycopg pool, if that pool has `close_returns`.
+
+    Use this if the connection's owner only calls `close`, which does nothing on a dropped connection.
+    """
     pool: Any = getattr(connection, "_pool", None)
     if not getattr(pool, "close_returns", False):
         return
     if not iscoroutinefunction(pool.putconn):
-        pool.putconn(connection)
+        undo.callback(pool.putconn, connection)
     elif loop is not None:
         from asyncio import run_coroutine_threadsafe
 
-        run_coroutine_threadsafe(pool.putconn(connection), loop)
+        undo.callback(lambda: run_coroutine_threadsafe(pool.putconn(connection), loop))
+    enlarge_pool(connection, loop, undo)
 
 
 def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[], bool]) -> None:
@@ -150,7 +154,10 @@ def terminate_soon(connection: Any, loop: AbstractEventLoop, is_open: Callable[[
 def _cancel(connection: Any) -> None:
     """Cancel the running query. While a query runs, Postgres does not notice that its client is gone."""
     if not cancel_query(connection):
-        log.warning("an interrupted query could not be cancelled, so its transaction keeps its locks until the query ends")
+        log.warning(
+            "an interrupted query could not be cancelled, so its transaction keeps its locks until the query ends. "
+            "If the server gets the request late, it may cancel the next query on a connection that a resource keeps"
+        )
 
 
 def _resize(pool: Any, change: int) -> None:

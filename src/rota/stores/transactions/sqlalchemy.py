@@ -10,7 +10,7 @@ from functools import lru_cache
 from typing import TYPE_CHECKING, Any, TypeVar
 from weakref import WeakKeyDictionary, finalize, ref
 
-from sqlalchemy import event, inspect, text
+from sqlalchemy import NullPool, event, inspect, text
 from sqlalchemy.engine import NestedTransaction, TwoPhaseTransaction
 from sqlalchemy.exc import DBAPIError, UnboundExecutionError
 
@@ -21,7 +21,7 @@ from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.cancel import guard_cancel
-from rota.stores.transactions.disconnect import disconnect, enlarge_pool, is_from, return_to_pool, uses_libpq
+from rota.stores.transactions.disconnect import disconnect, is_from, return_to_pool, uses_libpq
 from rota.stores.transactions.inspection import Aborted
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement, require_autocommit_access
 from rota.stores.transactions.uncommitted import (
@@ -512,8 +512,8 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
             _detach(connection)
     if is_from(raw, "asyncpg"):  # `_detach` terminates an asyncpg connection
         return True
-    undo.callback(return_to_pool, raw, loop)
-    enlarge_pool(raw, loop, undo)
+    if isinstance(connection.engine.pool, NullPool):  # it gives up every connection by closing it
+        return_to_pool(raw, loop, undo)
     return disconnect(raw, undo)  # outside the lock, because an event loop may be waiting for the lock
 
 
