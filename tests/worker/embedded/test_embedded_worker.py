@@ -208,6 +208,30 @@ def test_a_cancelled_anyio_scope_ends_after_the_jobs_are_released(app: Rota) -> 
     asyncio.run(serve())
 
 
+def test_a_cancelled_anyio_scope_does_not_wait_for_a_resource_to_open(app: Rota, monkeypatch) -> None:
+    monkeypatch.setattr("rota.tasks.resources.environment.CLOSE_TIMEOUT", 2 * PATIENCE)
+    opening, go, opened = threading.Event(), threading.Event(), threading.Event()
+
+    @app.resource
+    def model() -> Iterator[None]:
+        opening.set()
+        go.wait(PATIENCE)
+        opened.set()
+        yield
+
+    async def serve() -> None:
+        async with anyio.create_task_group() as group:
+            group.start_soon(worker.__aenter__)
+            await asyncio.to_thread(opening.wait)
+            group.cancel_scope.cancel()
+        assert not opened.is_set()
+        go.set()
+        await worker.astop()
+
+    worker = app.beside()
+    asyncio.run(serve())
+
+
 def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 

@@ -185,7 +185,7 @@ class EmbeddedWorker(Generic[AppT]):
     async def astop(self) -> None:
         """Async variant of `stop`. If the caller is cancelled, all jobs are released before the cancellation is raised."""
         try:
-            await run_in_thread(self._end, self._release_now)
+            await run_in_thread(self._end, self._release_now, shield=self._restarter is not None)
         finally:
             self._uninstall_sigterm()
 
@@ -353,10 +353,11 @@ class EmbeddedWorker(Generic[AppT]):
             handler.release()
 
 
-async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None]) -> None:
+async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None], *, shield: bool = False) -> None:
     """Run a blocking call in a new thread, because hung calls may occupy all of the event loop's executor threads.
 
     If the caller is cancelled, this calls `on_cancel`, waits for the call to end and then raises the cancellation.
+    A cancelled AnyIO scope ends that wait too, unless `shield` is set.
     """
     if (loop := running_loop()) is None:
         return await without_asyncio(call)
@@ -381,7 +382,7 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None])
     try:
         await asyncio.shield(ended)
     except asyncio.CancelledError:
-        anyio = sys.modules.get("anyio")
+        anyio = sys.modules.get("anyio") if shield else None
         # A cancelled AnyIO scope cancels every await. Waiting again each time would spin, and starve the call of the GIL.
         with nullcontext() if anyio is None else anyio.CancelScope(shield=True):
             while not ended.done():
