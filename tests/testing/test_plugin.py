@@ -238,10 +238,19 @@ def test_the_tests_in_the_guide_pass_as_written(pytester: pytest.Pytester) -> No
 
 
 def test_the_guides_transaction_fixture_works(pytester: pytest.Pytester, postgres_server: PostgresServer) -> None:
-    [fixtures] = re.findall(r"```python\n# tests/conftest\.py\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL)
+    """The guide shows it on SQLite, and says what changes on PostgreSQL."""
+    page = (GUIDE.parents[1] / "how-to" / "sqlalchemy.md").read_text("utf-8")
+    [fixtures] = re.findall(r"(?s)(@pytest.fixture\ndef rota_url.*?)def test_", page)
+    fixtures = re.sub(r"connection\.exec_driver_sql.*# on PostgreSQL: ", "", fixtures)
+    imports = """
+import pytest
+from sqlalchemy import create_engine
+from rota.testing import emptied
+from shop import Base, Session
+"""
     shop = """
-from sqlalchemy.orm import sessionmaker
-Session = sessionmaker()
+from sqlalchemy.orm import declarative_base, sessionmaker
+Base, Session = declarative_base(), sessionmaker()
 
 @app.resource(per="job")
 def session():
@@ -257,12 +266,14 @@ import pytest
 from shop import charge
 
 @pytest.mark.parametrize("again", range(2))
-def test_charge(db, rota_app, again):
-    charge.using(connection=db).enqueue()
+def test_charge(session, rota_app, again):
+    charge.using(connection=session).enqueue()
     assert [str(event) for event in rota_app.drain()] == ["ran shop.charge", "ran shop.send_receipt"]
 """
     with postgres_server.database() as url:
-        pytester.makeconftest(fixtures.replace("postgresql://localhost/shop_test", url))
+        engine_url = url.replace("postgresql:", "postgresql+psycopg:")
+        fixtures = fixtures.replace("sqlite:///test.db", url, 1).replace("sqlite:///test.db", engine_url)
+        pytester.makeconftest(imports + fixtures)
         pytester.makepyfile(shop=TASKS + shop)
         pytester.makeini("[pytest]\nrota_app = shop:app\npythonpath = .\nfilterwarnings = error")
         run_apart(pytester, tests).assert_outcomes(passed=2)
@@ -402,3 +413,28 @@ def test_own_store(tmp_path):
     result.assert_outcomes(passed=6)
     (line,) = [line for line in result.outlines if "usefixtures = rota_app" in line]
     assert "test_shop.py::test_forgetful and 1 more enqueued" in line
+
+
+def test_the_summary_does_not_create_an_app_that_a_fixture_configures(project: pytest.Pytester) -> None:
+    tasks = """
+import functools, os
+from rota import Rota
+
+@functools.cache
+def __getattr__(name):
+    if name != "app":
+        raise AttributeError(name)
+    return Rota(os.environ["SHOP_URL"])
+"""
+    code = """
+import tasks
+
+def test_configured(monkeypatch, tmp_path):
+    monkeypatch.setenv("SHOP_URL", f"sqlite:///{tmp_path}/own.db")
+    with tasks.app as app:
+        app.send("pay")
+"""
+    project.makepyfile(tasks=tasks, test_shop=code)
+    result = project.runpytest_subprocess(*ALONE)
+    result.assert_outcomes(passed=1)
+    assert "usefixtures = rota_app" not in result.stdout.str()

@@ -4,31 +4,40 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Callable, Generator
-from functools import reduce, wraps
+from functools import wraps
+from inspect import getattr_static
 from typing import Any
 
 import pytest
 
+from rota.app.app import Rota
 from rota.app.client import Client
 from rota.stores.lazy import LazyStore
 
 
 class DeclaredStoreReport:
-    """A pytest plugin for the app that `spec` names. It never imports the app, which a fixture may have to configure first."""
+    """A pytest plugin for the app that `spec` names, if collecting the tests has made that app.
+
+    It never imports or creates the app, which a fixture may have to configure first.
+    """
 
     def __init__(self, spec: str) -> None:
         self._spec = spec
-        self._declared_url: str | None = None
         self._has_enqueued = False
         self._tests: set[str] = set()
 
     def pytest_collection_finish(self, session: pytest.Session) -> None:
-        self._declared_url = getattr(self._imported_app(), "url", None)
+        module, _, attribute = self._spec.partition(":")
+        app: Any = sys.modules.get(module)
+        for name in attribute.split("."):
+            app = getattr_static(app, name, None)
+        if not issubclass(type(app), Rota):  # `isinstance` would evaluate a lazy proxy
+            return
         # An `on_enqueue` hook would change how the app under test enqueues.
         patch = pytest.MonkeyPatch()
         session.config.add_cleanup(patch.undo)
         for method in (Client.insert_now, Client.ainsert_now, Client.aenqueue):
-            patch.setattr(Client, method.__name__, self._watched(method))
+            patch.setattr(Client, method.__name__, self._watched(method, app, app.url))
 
     @pytest.hookimpl(hookwrapper=True)
     def pytest_runtest_makereport(self) -> Generator[None, Any, None]:
@@ -50,19 +59,16 @@ class DeclaredStoreReport:
                 yellow=True,
             )
 
-    def _watched(self, method: Callable[..., object]) -> Callable[..., object]:
+    def _watched(self, method: Callable[..., object], app: Rota, declared_url: str) -> Callable[..., object]:
         @wraps(method)
         def watched(client: Client, *args: object, **kwargs: object) -> object:
-            if client.app is self._imported_app() and not client.app.eager and self._is_declared(client.app._lazy_store):
+            if client.app is app and not app.eager and _is_declared(app._lazy_store, declared_url):
                 self._has_enqueued = True
             return method(client, *args, **kwargs)
 
         return watched
 
-    def _is_declared(self, store: LazyStore) -> bool:
-        # `fresh_store` and Django's test runs put in stores of other classes.
-        return type(store) is LazyStore and self._declared_url in (None, store.url) and not store.url.startswith("memory:")
 
-    def _imported_app(self) -> object:
-        module, _, attribute = self._spec.partition(":")
-        return reduce(lambda found, name: getattr(found, name, None), attribute.split("."), sys.modules.get(module))
+def _is_declared(store: LazyStore, declared_url: str) -> bool:
+    # `fresh_store` and Django's test runs put in stores of other classes.
+    return type(store) is LazyStore and store.url == declared_url and not store.url.startswith("memory:")
