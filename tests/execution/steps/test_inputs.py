@@ -75,6 +75,7 @@ CALLS = {
     "argument": lambda rows: (load, rows),
     "keyword of a partial": lambda rows: (partial(load, rows=rows),),
     "item": lambda rows: (load, [rows]),
+    "field": lambda rows: (load, Pair(rows, 1)),
     "value": lambda rows: (load, {"rows": rows}),
     "method": lambda rows: (Box(rows).load,),
     "closure": lambda rows: (lambda: rows,),
@@ -158,6 +159,10 @@ def test_cycles_constants_and_global_clients_raise_no_doubt():
     box = Box([Path(), asyncio.Semaphore(), CLIENT, CLIENT.load, int, Box.locked])
     box.value.append(box)
     assert noted(box.load).doubt(LASTING) is None
+
+
+def test_a_wrapper_does_not_count_the_attributes_of_a_global_that_it_wraps():
+    assert noted(wraps(CLIENT)(lambda: CLIENT.load())).doubt(LASTING) is None
 
 
 def test_a_container_that_outlives_the_task_is_watched_too():

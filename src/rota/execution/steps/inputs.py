@@ -122,6 +122,8 @@ def _members(value: Any) -> list[object]:
             return list(items)[:_MAX_VALUES]
     if is_constant(value):
         return []
+    if issubclass(type(value), tuple):  # a named tuple
+        return list(tuple.__iter__(value))
     return list((instance_dict(value) or {}).values())
 
 

@@ -185,7 +185,8 @@ def _members(value: Any) -> list[object] | None:
     if issubclass(kind, tuple):  # a named tuple
         return [kind, instance_dict(value), *tuple.__iter__(value)]
     if kind is FunctionType:
-        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, vars(value)]
+        attributes = None if "__wrapped__" in vars(value) else vars(value)  # `wraps` has copied those of another object
+        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, attributes]
     if kind is MethodType:
         return [value.__self__, value.__func__]
     if kind is BuiltinMethodType:
