@@ -40,6 +40,11 @@ def test_task_is_the_first_member_on_the_page_of_the_app(site: Path) -> None:
     assert re.findall(r'id="rota\.Rota\.(\w+)"', html)[0] == "task"
 
 
+def test_no_api_page_shows_a_private_member_or_a_test(site: Path) -> None:
+    pages = "".join(page.read_text("utf-8") for page in (site / "reference" / "api").rglob("*.html"))
+    assert re.findall(r'id="(rota[\w.]*\.(?:_|test_)\w+)"', pages) == []
+
+
 def test_no_table_is_shown_as_text(site: Path) -> None:
     texts = {page: re.sub(r"(?s)<pre.*?</pre>", "", page.read_text("utf-8")) for page in site.rglob("*.html")}
     assert [page for page, text in texts.items() if re.search(r"(?m)^(<p>)?\|", text)] == []
