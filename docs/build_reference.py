@@ -5,7 +5,11 @@ A page includes a part with the line `--8<-- "build/reference/NAME.txt"`, and sa
 
 from __future__ import annotations
 
+import ast
+import inspect
 from collections.abc import Iterable, Iterator, Sequence
+from enum import StrEnum
+from itertools import pairwise
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +20,7 @@ from rota.admin.health.problems.kinds import JOB_PROBLEMS, ProblemKind
 from rota.cli.group import rota
 from rota.http import operations
 from rota.metrics import Collector, alert_rules
+from rota.model import StoreWarning
 
 ROOT = Path(__file__).parents[1]
 
@@ -41,12 +46,24 @@ def changelog() -> str:
 
 
 def problems() -> str:
-    import griffe  # only the `docs` group has it
-
-    source = ROOT / "src/rota/admin/health/problems/kinds.py"
-    members = griffe.visit("kinds", source, source.read_text("utf-8"))["ProblemKind"]
-    rows = [(f"`{kind}`", members[kind.name].docstring.value, "Yes" if kind in JOB_PROBLEMS else "") for kind in ProblemKind]
+    meanings = _docstrings(ProblemKind)
+    rows = [(f"`{kind}`", meanings[kind], "Yes" if kind in JOB_PROBLEMS else "") for kind in ProblemKind]
     return _table(("Problem", "Meaning", "Needs `--jobs`"), rows)
+
+
+def store_warnings() -> str:
+    return _table(("Warning", "Meaning"), [(f"`{name}`", meaning) for name, meaning in _docstrings(StoreWarning).items()])
+
+
+def _docstrings(enum: type[StrEnum]) -> dict[str, str]:
+    """Return the docstring of each member by its value. Python keeps none at run time, so they come from the source."""
+    [cls] = ast.parse(inspect.getsource(enum)).body
+    by_name = {
+        ast.unparse(member.targets[0]): ast.literal_eval(docstring.value)
+        for member, docstring in pairwise(cls.body)
+        if isinstance(member, ast.Assign) and isinstance(docstring, ast.Expr)
+    }
+    return {member.value: " ".join(by_name[member.name].split()) for member in enum}
 
 
 def metrics() -> str:
@@ -91,7 +108,7 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
 
 
-PARTS = (commands, changelog, problems, metrics, alerts, routes)
+PARTS = (commands, changelog, problems, store_warnings, metrics, alerts, routes)
 
 if __name__ == "__main__":
     folder = ROOT / "build" / "reference"
