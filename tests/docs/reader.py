@@ -34,9 +34,7 @@ WALKTHROUGHS = [
 CLONE = "path/to/rota"
 """What the pages call the reader's clone of the repository."""
 
-SERVER = re.compile(
-    r"rota worker(?!.* --burst)|rota check(?=.* --watch)|rota dashboard|flask|uvicorn|python (provider|webhook)\.py"
-)
+SERVER = re.compile(r"rota worker(?!.* --burst)|rota check(?=.* --watch)|rota dashboard|flask|uvicorn")
 QUERY = re.compile(r"curl |rota (jobs( show| explain| --|$)|limits( --|$)|stats|workers|check)")
 """Commands that a reader repeats until a server has started, or a worker has recorded what it logged."""
 VARYING = re.compile(r"^\d\d:\d\d:\d\d |  \[.*\]$")
