@@ -62,7 +62,9 @@ def test_every_option_is_in_a_guide() -> None:
 
 
 def test_every_event_state_move_and_problem_is_in_a_guide() -> None:
-    assert [word for word in (*EventKind, *State, *Transition, *ProblemKind) if f"`{word}`" not in GUIDES] == []
+    assert [word for word in (*EventKind, *State, *ProblemKind) if f"`{word}`" not in GUIDES] == []
+    arrows = " ".join(re.findall(r"--> \w+: (.*)", GUIDES)).replace(",", "").split()
+    assert [move for move in Transition if move not in arrows and f"`{move}`" not in GUIDES] == []
 
 
 def command_lines() -> Iterator[tuple[str, str]]:
