@@ -59,7 +59,7 @@ class Transition(StrEnum):
     SNOOZE = "snooze"
     """The task asked to run later. The attempt does not count."""
     LOSE = "lose"
-    """The worker's lease expired. The attempt counts."""
+    """The worker's lease expired. The attempt usually counts."""
     CANCEL = "cancel"
     RETRY = "retry"
     """A manual retry: the job is due now, with a full set of attempts."""
