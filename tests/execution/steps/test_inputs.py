@@ -161,8 +161,13 @@ def test_cycles_constants_and_global_clients_raise_no_doubt():
     assert noted(box.load).doubt(LASTING) is None
 
 
-def test_a_wrapper_does_not_count_the_attributes_of_a_global_that_it_wraps():
-    assert noted(wraps(CLIENT)(lambda: CLIENT.load())).doubt(LASTING) is None
+def test_a_wrapper_counts_its_own_attributes_but_not_those_of_a_global_that_it_wraps():
+    wrapper = wraps(CLIENT)(lambda: CLIENT.load())
+    wrapper.offset = 0
+    inputs = noted(wrapper)
+    assert inputs.doubt(LASTING) is None
+    wrapper.offset = 1
+    assert "has changed" in inputs.doubt(LASTING)
 
 
 def test_a_container_that_outlives_the_task_is_watched_too():

@@ -185,8 +185,9 @@ def _members(value: Any) -> list[object] | None:
     if issubclass(kind, tuple):  # a named tuple
         return [kind, instance_dict(value), *tuple.__iter__(value)]
     if kind is FunctionType:
-        attributes = None if "__wrapped__" in vars(value) else vars(value)  # `wraps` has copied those of another object
-        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, attributes]
+        copied = instance_dict(vars(value).get("__wrapped__")) or {}  # by `wraps`; they are the state of the wrapped object
+        attributes = [each for name, each in vars(value).copy().items() if each is not copied.get(name)]
+        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, *attributes]
     if kind is MethodType:
         return [value.__self__, value.__func__]
     if kind is BuiltinMethodType:
