@@ -37,7 +37,7 @@ class Lasting:
 
     def __init__(self, task_function: Callable[..., Any], among: Iterable[object] | None = None) -> None:
         self._task_function = task_function
-        self._among = among
+        self._among = None if among is None else set(map(id, among))
 
     def __contains__(self, value: Any) -> bool:
         if issubclass(type(value), type):
@@ -46,6 +46,8 @@ class Lasting:
             return True
         if type(value) is MethodType and value.__self__ in self:
             return True
+        if self._among is not None and id(value) not in self._among:
+            return False
         return id(value) in self._variables
 
     @cached_property
@@ -53,10 +55,7 @@ class Lasting:
         """By `id`: the task function's global and enclosing variables, and the values of the process's resources."""
         function = inspect.unwrap(self._task_function)
         values = [*getattr(function, "__globals__", {}).values(), *closure_values(function), *resource_values()]
-        variables = {id(value): value for value in values}
-        if self._among is None:
-            return variables
-        return {id(value): value for value in self._among if id(value) in variables}
+        return {id(value): value for value in values}
 
 
 class Snapshot:
