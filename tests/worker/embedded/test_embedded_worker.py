@@ -226,7 +226,7 @@ def test_a_cancelled_anyio_scope_does_not_wait_for_a_resource_to_open(app: Rota,
             group.cancel_scope.cancel()
         assert not opened.is_set()
         go.set()
-        await worker.astop()
+        await soon(lambda: threads() == set())  # the shutdown goes on in a thread, and needs the loop
 
     worker = app.beside()
     asyncio.run(serve())
