@@ -4,10 +4,8 @@ import asyncio
 import io
 import itertools
 import threading
-from collections import defaultdict, namedtuple
+from collections import defaultdict
 from contextlib import contextmanager
-from datetime import UTC, datetime, timedelta, timezone
-from decimal import Decimal
 from functools import partial, wraps
 from pathlib import Path
 from unittest.mock import MagicMock
@@ -18,17 +16,12 @@ from rota.execution.steps import snapshot
 from rota.execution.steps.inputs import StepInputs
 from rota.execution.steps.snapshot import Lasting
 
-Pair = namedtuple("Pair", "first second")
-NOON = datetime(2026, 1, 1, 12, tzinfo=UTC)
-
 
 class Box:
     def __init__(self, value):
         self.value = value
 
     def load(self): ...
-
-    def locked(self, lock=threading.Lock()): ...  # noqa: B008
 
 
 class Slotted:
@@ -64,7 +57,6 @@ CLIENT = Box(threading.Lock())
 HOLDERS = {
     "attribute": Box,
     "slot": Slotted,
-    "named tuple": lambda rows: Pair(rows, 1),
     "defaultdict": lambda rows: defaultdict(list, rows=rows),
     "method": lambda rows: Box(rows).load,
     "built-in method": lambda rows: rows.pop,
@@ -75,7 +67,6 @@ CALLS = {
     "argument": lambda rows: (load, rows),
     "keyword of a partial": lambda rows: (partial(load, rows=rows),),
     "item": lambda rows: (load, [rows]),
-    "field": lambda rows: (load, Pair(rows, 1)),
     "value": lambda rows: (load, {"rows": rows}),
     "method": lambda rows: (Box(rows).load,),
     "closure": lambda rows: (lambda: rows,),
@@ -93,29 +84,16 @@ def test_a_partial_counts_with_its_arguments_and_keywords():
 def test_a_change_is_found_at_any_depth(holder):
     rows = [1]
     inputs = noted(Box([HOLDERS[holder](rows)]).load)
-    assert (inputs.doubt(LASTING), inputs.seem_untouched(LASTING)) == (None, True)
+    assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (True, True)
     rows[0] = 2
-    assert (inputs.doubt(LASTING), inputs.seem_untouched(LASTING)) == ("an input of the class Box has changed", False)
+    assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (False, False)
 
 
-@pytest.mark.parametrize(
-    ("old", "new", "is_same"),
-    [
-        ([1.5], [float("1.5")], True),
-        (1, True, False),
-        ([1], (1,), False),
-        ([1], [1, 2], False),
-        (Box(1), Box(1), False),
-        (Decimal("1.5"), Decimal("1.50"), False),
-        (NOON, NOON.astimezone(timezone(timedelta(hours=1))), False),
-    ],
-)
-def test_plain_data_is_compared_by_value_and_objects_by_identity(old, new, is_same):
-    box = Box(old)
+def test_an_attribute_that_is_reassigned_is_a_change():
+    box = Box(1)
     inputs = noted(box.load)
-    box.value = new
-    assert (inputs.doubt(LASTING) is None) == is_same
-    assert not inputs.seem_untouched(LASTING)
+    box.value = 2
+    assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (False, False)
 
 
 @pytest.mark.parametrize("call", CALLS)
@@ -143,31 +121,31 @@ def test_an_iterator_counts_beside_a_growing_list_and_deep_in_an_input():
     assert not noted(load, Box(Box(iter([1])))).seem_untouched(LASTING)
 
 
-def test_an_input_that_is_unreadable_or_too_large_is_in_doubt(monkeypatch):
+def test_an_input_that_is_unreadable_or_too_large_is_not_fresh(monkeypatch):
     monkeypatch.setattr(snapshot, "_MAX_VALUES", 20)
     for value in (threading.Lock(), object(), Rows(), [0] * 21, dict.fromkeys(range(21)), [[0] * 10, [0] * 10]):
-        assert noted(load, Box(value)).doubt(LASTING) == "Rota cannot tell whether it has changed an input of the class Box"
+        assert not noted(load, Box(value)).are_fresh(LASTING)
 
 
-def test_inputs_that_were_not_noted_are_in_doubt():
-    inputs = StepInputs(load, (), {})
-    assert "cannot judge its input" in inputs.doubt(LASTING)
-    assert not inputs.seem_untouched(LASTING)
+def test_without_a_snapshot_only_plain_arguments_are_fresh():
+    assert StepInputs(load, ([1, {"a": Path()}],), {}).are_fresh(LASTING)
+    assert not StepInputs(load, ([Box(1)],), {}).are_fresh(LASTING)
+    assert not StepInputs(load, (), {}).seem_untouched(LASTING)
 
 
-def test_cycles_constants_and_global_clients_raise_no_doubt():
-    box = Box([Path(), asyncio.Semaphore(), CLIENT, CLIENT.load, int, Box.locked])
+def test_cycles_constants_and_global_clients_are_fresh():
+    box = Box([Path(), asyncio.Semaphore(), CLIENT, CLIENT.load, int])
     box.value.append(box)
-    assert noted(box.load).doubt(LASTING) is None
+    assert noted(box.load).are_fresh(LASTING)
 
 
-def test_a_wrapper_counts_its_own_attributes_but_not_those_of_a_global_that_it_wraps():
-    wrapper = wraps(CLIENT)(lambda: CLIENT.load())
+def test_a_wrapper_counts_its_own_attributes():
+    wrapper = wrapper_of([1])
     wrapper.offset = 0
     inputs = noted(wrapper)
-    assert inputs.doubt(LASTING) is None
+    assert inputs.are_fresh(LASTING)
     wrapper.offset = 1
-    assert "has changed" in inputs.doubt(LASTING)
+    assert not inputs.are_fresh(LASTING)
 
 
 def test_a_container_that_outlives_the_task_is_watched_too():
@@ -179,7 +157,7 @@ def test_a_container_that_outlives_the_task_is_watched_too():
         inputs.note_state(lasting)
     rows[0].append(2)
     assert not passed.seem_untouched(lasting)
-    assert passed.doubt(lasting) == "it may have used up an input of the class list"
+    assert not passed.are_fresh(lasting)
     rows.append(3)
     assert not closed_over.seem_untouched(lasting)
 
@@ -192,7 +170,7 @@ def test_a_class_that_the_task_declares_may_hold_its_input():
             return list(rows)
 
     assert noted(Reader().load).are_used()
-    assert "cannot tell" in noted(load, Reader()).doubt(LASTING)
+    assert not noted(load, Reader()).are_fresh(LASTING)
 
 
 def test_no_code_of_an_input_runs():

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import sys
 from collections import deque, namedtuple
+from collections.abc import Iterator
 from contextvars import Context
 from types import SimpleNamespace
 
@@ -132,25 +133,26 @@ def test_a_closure_over_constants_is_repeated_without_the_code_around_it(work: W
 
 
 @PSYCOPG
-def test_an_unchanged_object_does_not_repeat_the_step_around_a_conflict(work: Work) -> None:
+def test_a_resource_that_a_step_reads_beside_an_object_is_rewound_by_the_task(work: Work) -> None:
     calls = []
 
+    @work.app.resource
+    def feed() -> Iterator[SimpleNamespace]:
+        yield SimpleNamespace()
+
     @work.app.task
-    def checkout() -> None:
-        def book(order: Order) -> None:
-            calls.append("book")
-            if len(calls) == 2:
+    def restock() -> None:
+        def load(order: Order) -> None:
+            calls.append(list(feed.get().rows))
+            if len(calls) == 1:
                 work.db.get().execute(DEADLOCK)
 
-        def pay() -> None:
-            calls.append("pay")
-            current_job().step("book", book, Order(1))
+        feed.get().rows = iter([1])
+        current_job().step("load", load, Order(1))
 
-        current_job().step("pay", pay)
-
-    job = checkout.enqueue()
+    restock.enqueue()
     work.app.drain()
-    assert (job.refresh().status, calls) == ("succeeded", ["pay", "book", "book"])
+    assert calls == [[1], [1]]
 
 
 @PSYCOPG

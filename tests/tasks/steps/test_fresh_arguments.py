@@ -3,7 +3,7 @@
 import asyncio
 import itertools
 import threading
-from collections import defaultdict, namedtuple
+from collections import defaultdict
 from dataclasses import dataclass
 from functools import partial, wraps
 from unittest.mock import MagicMock
@@ -90,19 +90,9 @@ class Gateway:
         return load([1, 2])
 
 
-def normalize(user) -> list[int]:
-    user["name"] = user["name"].lower()
-    user["tags"] = sorted(user["tags"])
-    return load([1, 2])
-
-
 GATEWAY = Gateway()
-Pair = namedtuple("Pair", "first second")
 FRESH_CALLS = {
     "decorated method of a global": lambda: (GATEWAY.load,),
-    "named tuple": lambda: (load, Pair(1, 2)),
-    "many values": lambda: (lambda ids: load(ids[1:3]), list(range(9_000))),
-    "equal values": lambda: (normalize, {"name": "ada", "tags": [1, 2]}),
     "proxy": lambda: (Remote(),),
     "mock": lambda: (lambda gateway: load([1, 2]), MagicMock()),
     "unhashable class": lambda: (lambda model: load([1, 2]), Model()),
@@ -133,17 +123,18 @@ def test_the_task_makes_new_arguments_for_an_immediate_retry(app, kind):
 
 
 @pytest.mark.parametrize(
-    ("make_call", "cause"),
+    ("make_call", "classes"),
     [
-        (CALLS["method"], "Rota cannot tell whether it has changed an input of the class Reader"),
-        (lambda _: (lambda ids, pair: load(pair.first), [7], Pair({"rows": [1]}, 2)), "an input of the class Pair has changed"),
-        (lambda _: (load, [[0] * 6_000, [0] * 6_000]), "Rota cannot tell whether it has changed an input of the class list"),
+        (CALLS["method"], "Reader"),
+        (lambda _: (lambda ids, rows, size: load(rows), [7], {"rows": [1]}, 2), "dict or list"),
+        (CALLS["default"], "function"),
     ],
 )
-def test_one_warning_names_the_input_for_which_the_task_runs_again(app, caplog, make_call, cause):
+def test_one_warning_names_the_inputs_for_which_the_task_runs_again(app, caplog, make_call, classes):
     run_import(app, make_call, max_attempts=2)
     (warning,) = (each for each in caplog.messages if "the whole task is run again" in each)
-    assert f"the step 'load', because {cause}: make that inside the step's function, or put" in warning
+    assert "the step 'load', because" in warning
+    assert f"an input of the class {classes}: make that inside the step's function, or put" in warning
 
 
 def test_a_global_argument_that_the_task_fills_is_filled_again(app, monkeypatch):
@@ -156,7 +147,6 @@ def test_a_global_argument_that_the_task_fills_is_filled_again(app, monkeypatch)
 
 
 def test_a_step_that_cannot_be_repeated_takes_no_snapshot(app, monkeypatch):
-    monkeypatch.setattr("rota.execution.steps.attempts.declared_transactions", set())  # other tests have left some
     monkeypatch.delattr("rota.execution.steps.inputs.Snapshot")
 
     @app.task(keep_result=True)

@@ -3,9 +3,9 @@
 Between its attempts, such a step looks to the replay like one call that has not ended yet. Only the error of the last attempt
 becomes the step's error.
 
-A failed call may have consumed its arguments. The step is called again if the snapshot of its inputs is complete and
-unchanged. Otherwise the task runs again, to make new inputs. Where a replay would itself do harm, the task runs again only if
-there is evidence that the inputs were used or changed.
+A failed call may have consumed its arguments. The task therefore runs again to make new arguments, unless the old ones are
+known to be fresh. Where a replay would itself do harm, the task runs again only if there is evidence that the arguments were
+used or changed.
 
 A "repeat" is another call after a transaction conflict. It counts as part of the same attempt.
 """
@@ -44,7 +44,6 @@ from rota.rules.retry import RetryPolicy
 from rota.rules.retry.conflicts import conflict_delay, may_repeat
 from rota.rules.steps.attempts import FailedAttempt, attempt_name, failed_attempts, is_for_job, next_delay
 from rota.stores.fallback import refusal
-from rota.tasks.resources.resource import declared_transactions
 from rota.tasks.steps.methods import StepOptions
 
 log = logging.getLogger("rota")
@@ -91,12 +90,9 @@ class StepAttempts:
         """Why the next call needs a new run of the task, and the remedy."""
         self._timed_out: TimeoutError | None = None
         """The error of a sync attempt that has outlasted its timeout. It is recorded already."""
-        # A step without retries was not written to be called twice. A lasting object that it is passed may have a position
-        # that the task has set, such as a browser's page, so that object is judged like any other.
-        self._lasting = Lasting(run.attempt.task.function, among=inputs.own_objects() if options is None else None)
-        max_attempts = run.job.max_attempts if self._options is None else self._options.max_attempts
-        if max_attempts > 1 and (options is not None or declared_transactions):
-            inputs.note_state(self._lasting, has_retries=options is not None)
+        self._lasting = Lasting(run.attempt.task.function)
+        if self._options is not None and self._options.max_attempts > 1:
+            inputs.note_state(self._lasting)
         if options is not None:
             call.has_attempts = True
             if not run.client.app.eager and (error := refusal(run.client.app.store, "step retries")):
@@ -114,7 +110,7 @@ class StepAttempts:
             self._log_replay()
             await self._end_run(last)
         calls_in_this_run = self._call.number
-        if calls_in_this_run and self._inputs.doubt(self._lasting):
+        if calls_in_this_run and not self._inputs.are_fresh(self._lasting):
             log.warning(
                 "job %s (%s): the step %r is called again with the objects of its failed call: "
                 "make any object that a call consumes inside the step's function",
@@ -236,16 +232,23 @@ class StepAttempts:
         """Return why the next call must not get the same arguments or per-job resources, or `None` if it may."""
         if resources.own.shared and not self._run.attempt.task.at_most_once:
             return "it has used a per-job resource of the task: open that only inside the step's function"
-        doubt = self._inputs.doubt(self._lasting)
-        if doubt is None or self._accepts_doubt(error, avoids_replay=avoids_replay):
+        if self._may_reuse_inputs(error, avoids_replay=avoids_replay):
             return None
-        return f"{doubt}: make that inside the step's function"
+        classes = " or ".join(self._inputs.class_names())
+        return f"Rota cannot rule out that it has changed an input of the class {classes}: make that inside the step's function"
 
-    def _accepts_doubt(self, error: Exception, *, avoids_replay: bool) -> bool:
-        """Return whether the next call gets the same inputs although they are in doubt, because a replay would do harm."""
+    def _may_reuse_inputs(self, error: Exception, *, avoids_replay: bool) -> bool:
+        """Return whether the next call may get the same arguments.
+
+        With `avoids_replay`, or if the task itself would not be retried after this error, the inputs need only seem untouched.
+        Otherwise they must be known to be fresh.
+        """
         job, task = self._run.job, self._run.attempt.task
         if task.at_most_once:
+            # A new run would repeat the task's code outside steps, so the inputs are reused unless they were evidently used.
             return not self._inputs.are_used()
+        if self._inputs.are_fresh(self._lasting):
+            return True
         if self._call.flow is not self._run.attempt.thread_or_task and self._inputs.have_only_grown():
             return True  # other branches may collect their results there, and a replay would skip their saved steps
         if avoids_replay or not may_repeat(error, 0, job.attempt, job.max_attempts, task.policy):

@@ -6,16 +6,28 @@ import itertools
 from collections import deque
 from collections.abc import AsyncIterator, Callable, Hashable, Iterator, Mapping, Sized
 from contextlib import suppress
+from enum import Enum
 from functools import partial
 from io import IOBase
+from pathlib import PurePath
 from types import FunctionType, MethodType
 from typing import Any
 
 from rota.codec.steps.arguments import StepArguments
-from rota.execution.steps.snapshot import Lasting, Snapshot, closure_values, instance_dict, is_constant, plain_function
+from rota.execution.steps.snapshot import (
+    IMMUTABLE,
+    Lasting,
+    Snapshot,
+    closure_values,
+    instance_dict,
+    is_constant,
+    plain_function,
+)
 
 _CONTAINERS = (dict, list, tuple, set, deque)
 _MAX_VALUES = 5_000
+_MAX_DEPTH = 20
+"""`_MAX_VALUES` and `_MAX_DEPTH` are below the bounds of `StepArguments`, whose digest ignores a larger argument."""
 
 
 class StepInputs:
@@ -31,25 +43,16 @@ class StepInputs:
         self._kwargs = kwargs
         self.arguments = StepArguments(function, args, kwargs)
         """The arguments, with their digest from before the function could change them."""
+        self._closure = closure_values(function)
         self._reached: list[Any] = []
         self._lengths: list[tuple[Sized, int]] = []
         self._before: Snapshot | None = None
 
-    def note_state(self, lasting: Lasting, *, has_retries: bool = True) -> None:
-        """Take the snapshot. With retries, also remember the members of lasting objects. Call this before the function."""
-        self._before = self._snapshot(lasting, ends_at_opaque=not has_retries)
-        if has_retries:
-            self._reached = list(self._reachable())
-            self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
-
-    def own_objects(self) -> list[object]:
-        """Return the function, and the object, variables and defaults that it holds itself."""
-        function = self._function
-        if type(function) is MethodType:
-            return [function.__self__]
-        if type(function) is not FunctionType:
-            return [function]
-        return [function, *closure_values(function), *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+    def note_state(self, lasting: Lasting) -> None:
+        """Remember the objects that the function can reach, and the lengths of containers. Call this before the function."""
+        self._reached = list(self._reachable())
+        self._lengths = [(each, len(each)) for each in self._reached if type(each) in _CONTAINERS]
+        self._before = self._snapshot(lasting)
 
     def objects(self) -> Iterator[object]:
         """Yield the arguments, and what the function is bound to or closes over."""
@@ -58,18 +61,23 @@ class StepInputs:
         yield getattr(self._function, "__self__", None)
         yield from closure_values(self._function)
 
-    def doubt(self, lasting: Lasting) -> str | None:
-        """Return why a second call might get other inputs than a new run of the task would give it, or `None`."""
-        if self._before is None:
-            return "its transaction was not declared at import, so Rota cannot judge its input"
-        if self._before.incomplete:
-            return f"Rota cannot tell whether it has changed an input of the class {self._before.incomplete[0].__name__}"
-        if (changed := self._before.first_change(self._snapshot(lasting))) is not None:
-            return f"an input of the class {changed.__name__} has changed"
-        if self.are_used():  # the snapshot skips lasting objects, which the task may fill or rewind before the step
-            classes = " or ".join(type(each).__name__ for each in self.objects() if not is_constant(each))
-            return f"it may have used up an input of the class {classes or type(self._function).__name__}"
-        return None
+    def class_names(self) -> list[str]:
+        """Return the names of the classes of the inputs that a call could change."""
+        inputs = [each for each in self.objects() if not is_constant(each)] or [self._function]
+        return sorted({type(each).__name__ for each in inputs})
+
+    def are_fresh(self, lasting: Lasting) -> bool:
+        """Return whether a second call is known to get the same inputs as a new run of the task would give it.
+
+        A lasting object counts as unchanged, although the task may rewind it before the step. So accepting more kinds of input
+        here loses rows in those tasks that a new run now keeps right.
+        """
+        if self.are_used():
+            return False
+        if self._before is not None and self._before.is_complete:
+            return self._before.matches(self._snapshot(lasting))
+        # Without a snapshot, only the digest shows a change, and it covers only plain arguments.
+        return self._has_no_state(lasting) and _are_plain([*self._args, *self._kwargs.values()])
 
     def are_used(self) -> bool:
         """Return whether the function has changed an argument, shrunk a container, or had an iterator such as a file."""
@@ -89,7 +97,7 @@ class StepInputs:
             return False
         if self._before is None or any(map(_is_consumable, self._before.opaque)):
             return False
-        if self._before.first_change(self._snapshot(lasting)) is not None:
+        if not self._before.matches(self._snapshot(lasting)):
             return False
         return list(map(id, self._reachable())) == list(map(id, self._reached))
 
@@ -97,8 +105,20 @@ class StepInputs:
         has_shrunk = any(len(container) < length for container, length in self._lengths)
         return has_shrunk or any(map(_is_consumable, self._reachable()))
 
-    def _snapshot(self, lasting: Lasting, *, ends_at_opaque: bool = False) -> Snapshot:
-        return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting, ends_at_opaque=ends_at_opaque)
+    def _has_no_state(self, lasting: Lasting) -> bool:
+        """Return whether the function itself has nothing that a call could change and a new run would make again."""
+        function = self._function
+        if type(function) is MethodType:
+            return function.__self__ in lasting
+        if function in lasting:
+            return True
+        if type(function) is not FunctionType or list(map(id, closure_values(function))) != list(map(id, self._closure)):
+            return False
+        values = [*self._closure, *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
+        return all(is_constant(each) or each in lasting for each in values)
+
+    def _snapshot(self, lasting: Lasting) -> Snapshot:
+        return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting)
 
     def _reachable(self) -> Iterator[Any]:
         """Yield the function, its objects and its defaults, and their members and attributes."""
@@ -122,8 +142,6 @@ def _members(value: Any) -> list[object]:
             return list(items)[:_MAX_VALUES]
     if is_constant(value):
         return []
-    if issubclass(type(value), tuple):  # a named tuple
-        return list(tuple.__iter__(value))
     return list((instance_dict(value) or {}).values())
 
 
@@ -136,3 +154,26 @@ def _is_consumable(value: Any) -> bool:
         with suppress(Exception):  # it is closed, or its class does not support the question
             return bool(value.readable())
     return issubclass(kind, Iterator | AsyncIterator)
+
+
+def _are_plain(values: list[Any]) -> bool:
+    """Return whether these values consist only of built-in containers and immutable values, within the bounds."""
+    count = 0
+    # Each pass checks one level of nesting.
+    for _ in range(_MAX_DEPTH):
+        members: list[Any] = []
+        for value in values:
+            kind = type(value)
+            if kind is dict:
+                members += [*value.keys(), *value.values()]
+            elif kind in (list, tuple, set, frozenset):
+                members += value
+            elif kind not in IMMUTABLE and not issubclass(kind, Enum | PurePath):
+                return False
+            if count + len(members) > _MAX_VALUES:
+                return False
+        if not members:
+            return True
+        count += len(members)
+        values = members
+    return False

@@ -19,35 +19,26 @@ from uuid import UUID
 from rota.tasks.current_job import CurrentJob
 from rota.tasks.resources.kept import resource_values
 
-_MAX_VALUES = 10_000
-"""Bounds the cost of a snapshot, which every call of a step pays if it may be repeated."""
-_IMMUTABLE = (str, int, float, NoneType, bool, bytes, Decimal, UUID, date, datetime, time, timedelta)
+_MAX_VALUES = 1_000
+"""Bounds the cost of a snapshot, which every call of a step with retries pays."""
+IMMUTABLE = (str, int, float, NoneType, bool, bytes, Decimal, UUID, date, datetime, time, timedelta)
 _NOT_INPUTS = (Enum, PurePath, ModuleType, CurrentJob, logging.Logger)
 _NOT_INPUT_MODULES = ("asyncio.locks", "unittest.mock")
 """Other branches change a semaphore during the call, and a `MagicMock` only looks like an iterator."""
 _COLLECTIONS = (list, tuple, set, frozenset, deque)
-_FUNCTIONS = (FunctionType, MethodType, BuiltinMethodType)
 
 
 class Lasting:
-    """The objects that outlive a run of a task, such as a client in a global variable. A new run would get the same ones.
+    """The objects that outlive a run of a task, such as a client in a global variable. A new run would get the same ones."""
 
-    With `among`, only those of these objects count, besides classes and the functions of modules.
-    """
-
-    def __init__(self, task_function: Callable[..., Any], among: Iterable[object] | None = None) -> None:
+    def __init__(self, task_function: Callable[..., Any]) -> None:
         self._task_function = task_function
-        self._among = None if among is None else set(map(id, among))
 
     def __contains__(self, value: Any) -> bool:
         if issubclass(type(value), type):
             return "<locals>" not in value.__qualname__
         if type(value) is FunctionType and _is_declared_in_module(value):
             return True
-        if type(value) is MethodType and value.__self__ in self:
-            return True
-        if self._among is not None and id(value) not in self._among:
-            return False
         return id(value) in self._variables
 
     @cached_property
@@ -61,74 +52,45 @@ class Lasting:
 class Snapshot:
     """All objects that some values refer to, directly or not. Taking a snapshot runs none of their code.
 
-    It does not look inside `lasting` objects. With `ends_at_opaque`, it spares the cost of reading on once it is incomplete.
+    It stops at `lasting` objects.
     """
 
-    def __init__(self, roots: Iterable[object], lasting: Lasting, *, ends_at_opaque: bool = False) -> None:
+    def __init__(self, roots: Iterable[object], lasting: Lasting) -> None:
         self._lasting = lasting
         self._objects = list(roots)
-        self._inputs = list(self._objects)
-        """For each object, the input that leads to it: an argument, or what a function is bound to or closes over."""
-        self._member_counts: dict[int, int] = {}
-        """By the index of an object."""
+        self._member_counts: list[int] = []
         self.opaque: list[object] = []
         """The objects whose state cannot be read, such as iterators and those of C extensions."""
-        self.incomplete: list[type] = []
-        """The classes of the inputs that have an opaque object, or too many objects."""
-        self._expand(ends_at_opaque)
+        self.is_complete = self._expand() and not self.opaque
+        """Whether the snapshot has all the state."""
 
-    def first_change(self, later: Snapshot) -> type | None:
-        """Return the class of the first input that has changed, or `None` if none has."""
-        for index, (old, new) in enumerate(zip(self._objects, later._objects, strict=True)):
-            count = self._member_counts.get(index)
-            if count != later._member_counts.get(index) or not _is_same(old, new, has_members=count is not None):
-                return type(self._inputs[index])
-        return None
+    def matches(self, other: Snapshot) -> bool:
+        """Return whether both have the same objects in the same places."""
+        return self._member_counts == other._member_counts and list(map(id, self._objects)) == list(map(id, other._objects))
 
-    def _expand(self, ends_at_opaque: bool) -> None:
-        """Add the members of each object, and theirs in turn, until there are too many."""
+    def _expand(self) -> bool:
+        """Add the members of each object, and theirs in turn. Return false if there are too many."""
         seen: set[int] = set()
-        for index, value in enumerate(self._objects):  # the list grows meanwhile
+        for value in self._objects:  # the list grows meanwhile
             if is_constant(value) or id(value) in seen:
                 continue
             seen.add(id(value))
             if value in self._lasting:
                 continue
-            source = self._inputs[index]
             if (members := _members(value)) is None:
                 self.opaque.append(value)
-                self.incomplete.append(type(source))
-                if ends_at_opaque:
-                    return
                 continue
             if len(self._objects) + len(members) > _MAX_VALUES:
-                self.incomplete.append(type(source))
-                return
+                return False
             self._objects += members
-            self._inputs += members if type(source) in _FUNCTIONS else [source] * len(members)
-            self._member_counts[index] = len(members)
-
-
-def _is_same(old: object, new: object, *, has_members: bool) -> bool:
-    """Compare plain data by value, and other objects by identity. The caller compares the members."""
-    if old is new:
+            self._member_counts.append(len(members))
         return True
-    kind = type(old)
-    if kind is not type(new):
-        return False
-    if kind in (str, bytes, int):
-        return old == new
-    if kind in _IMMUTABLE:
-        return repr(old) == repr(new)  # equal values can differ in their time zone, precision or sign
-    return has_members and kind in (dict, *_COLLECTIONS)
 
 
 def is_constant(value: object) -> bool:
     """Return whether a call cannot use this value up."""
     kind = type(value)
-    if kind is dict or kind is list:  # the commonest values skip the slow checks
-        return False
-    if kind in _IMMUTABLE:
+    if kind in IMMUTABLE:
         return True
     if isinstance(kind, Hashable) and issubclass(kind, _NOT_INPUTS):  # `issubclass` may hash the class
         return True
@@ -181,12 +143,8 @@ def _members(value: Any) -> list[object] | None:
         return [*value.keys(), *value.values()] if len(value) <= _MAX_VALUES else None
     if kind in _COLLECTIONS:
         return list(value) if len(value) <= _MAX_VALUES else None
-    if issubclass(kind, tuple):  # a named tuple
-        return [kind, instance_dict(value), *tuple.__iter__(value)]
     if kind is FunctionType:
-        copied = instance_dict(vars(value).get("__wrapped__")) or {}  # by `wraps`; they are the state of the wrapped object
-        attributes = [each for name, each in vars(value).copy().items() if each is not copied.get(name)]
-        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, *attributes]
+        return [*closure_values(value), value.__defaults__, value.__kwdefaults__, vars(value)]
     if kind is MethodType:
         return [value.__self__, value.__func__]
     if kind is BuiltinMethodType:

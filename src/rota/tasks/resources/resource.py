@@ -6,7 +6,6 @@ import inspect
 from collections.abc import AsyncIterator, Callable, Iterable, Iterator, Sequence
 from contextlib import AbstractAsyncContextManager, AbstractContextManager, asynccontextmanager, contextmanager
 from typing import TYPE_CHECKING, Any, Generic, Literal, Protocol, TypeVar, get_args, overload
-from weakref import WeakSet
 
 from rota._utils.celery_hints import hint_with
 from rota._utils.lazy_modules import LazyModule
@@ -140,7 +139,6 @@ class Transaction(Resource[T]):
         """Whether the latest transaction was in another database than the store."""
         self.announced: set[str] = set()
         """The guarantees that this process has logged."""
-        declared_transactions.add(self)
 
     if not TYPE_CHECKING:
 
@@ -149,10 +147,6 @@ class Transaction(Resource[T]):
 
     def __repr__(self) -> str:
         return f"<Transaction {self.name}>"
-
-
-declared_transactions: WeakSet[Transaction[Any]] = WeakSet()
-"""The transactions of all apps in this process. A task may use that of another app."""
 
 
 def _manager_factory(function: Any) -> Callable[[], Any]:
