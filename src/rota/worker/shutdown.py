@@ -11,7 +11,6 @@ from collections.abc import Collection, Sequence
 
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, SHUTDOWN, Attempt
-from rota.execution.stacks import jobs_in_executors
 from rota.model import Released
 from rota.worker import primitives
 from rota.worker.dispatch.limits.permit_keeper import release_kept_permits
@@ -63,24 +62,13 @@ class Shutdown:
         return self._release_at is not None and monotonic() >= self._release_at + by
 
     def step(self) -> None:
-        """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too.
-
-        Delayed timeouts are recorded at the deadline, or as soon as no other job keeps the process from exiting.
-        """
+        """Release waiting jobs and ask running ones to stop. After the deadline, interrupt and release those too."""
         release_jobs(self._slots, self._slots.take_waiting(), "the worker shuts down")
         if self.draining:
             return
         self._ask_to_stop()
-        if self.past_deadline():
-            self._interrupt()
-        elif self._slots.in_flight or not self._slots.process_exits:
+        if not self.past_deadline():
             return
-        for attempt in list(self._slots.delays):  # a kill would lose these outcomes
-            if attempt.job.id in jobs_in_executors() and not self.past_deadline():
-                continue  # Python waits for that thread at exit, so it could write after the next job
-            self._slots.end_delay(attempt, gave_up="the worker shuts down")
-
-    def _interrupt(self) -> None:
         is_over = self.past_deadline(_INTERRUPT_GRACE)
         for attempt in list(self._slots.in_flight):
             if not attempt.interrupted:
@@ -88,6 +76,8 @@ class Shutdown:
         if is_over:
             for attempt in list(self._slots.in_flight):
                 self._slots.cut_off(attempt, _released(attempt, "the worker shut down before it ended"))
+        for attempt in list(self._slots.delays):
+            self._slots.end_delay(attempt, gave_up="the worker shuts down")
 
     def _ask_to_stop(self) -> None:
         if self.draining:

@@ -81,8 +81,6 @@ class Slots:
         """Attempts with a deadline, which the dispatcher enforces."""
         self.delays: dict[Attempt, Delay] = {}
         """Timed-out attempts whose outcome waits for their code to end. They stay in `timed` meanwhile."""
-        self.process_exits = False
-        """Whether the process exits after a shutdown, which ends the threads that `delays` wait for."""
         self.deferred_per_slot = 1
         """How many jobs that wait for their start time count as one occupied slot."""
         self._deferred: set[Attempt] = set()

@@ -9,7 +9,7 @@ from rota._utils.clock import SECOND
 from rota.execution.attempt import TIMED_OUT
 from rota.execution.attempt_error import StepTimeout
 from rota.execution.batches.call import BatchCall
-from rota.model import SUCCEEDED, Again, Failed, Snoozed, Succeeded
+from rota.model import SUCCEEDED, Again, Failed, Snoozed
 from rota.worker.dispatch.bounded_fetcher import BoundedFetcher
 from rota.worker.dispatch.timeouts import ALL_BLOCKED_TIMEOUT, Timeouts
 
@@ -119,33 +119,6 @@ def test_a_shutdown_ends_the_wait_at_its_deadline_with_the_timeout(parts, caplog
         worker.shutdown.step()
         assert state_after(worker, timeouts, 0) == outcomes
     assert "but the worker shuts down" in caplog.text
-
-
-def test_a_process_that_exits_ends_the_wait_once_no_other_job_runs(parts):
-    worker = parts(timeout=1)
-    worker.slots.process_exits = True
-    timeouts = Timeouts(worker.slots)
-    hold_in_sequence(worker)
-    [other] = worker.hold()
-    state_after(worker, timeouts, 1)
-    worker.shutdown.begin(5)
-    worker.shutdown.step()
-    assert state_after(worker, timeouts, 0) == []
-    worker.slots.end(other, SUCCEEDED)
-    worker.shutdown.step()
-    assert state_after(worker, timeouts, 0) == [Succeeded, Again]
-
-
-def test_a_process_that_exits_waits_for_a_thread_that_python_would_join(parts, monkeypatch):
-    worker = parts(timeout=1)
-    worker.slots.process_exits = True
-    timeouts = Timeouts(worker.slots)
-    hold_in_sequence(worker)
-    state_after(worker, timeouts, 1)
-    monkeypatch.setattr("rota.worker.shutdown.jobs_in_executors", lambda: {each.job.id for each in worker.slots.delays})
-    worker.shutdown.begin(5)
-    worker.shutdown.step()
-    assert state_after(worker, timeouts, 0) == []
 
 
 def test_a_call_with_a_debounced_item_waits_and_its_late_results_count_for_no_item(parts):

@@ -206,23 +206,13 @@ def test_sigterm_runs_the_programs_cleanup_before_it_waits_for_sync_jobs(program
 
 @on_sqlite
 @pytest.mark.slow
-def test_a_dedicated_worker_records_a_timeout_on_sigterm_without_waiting(programs: Programs) -> None:
+def test_a_shutdown_waits_for_the_timed_out_thread_of_a_sequence(programs: Programs, tmp_path) -> None:
     command = "rota worker --app hung_script:app --processes 1 --shutdown-timeout 600"
     with Rota(programs.url) as app:
-        job = app.named("pay").using(sequence="account", max_attempts=1).enqueue()
+        job = app.named("save").using(sequence="document", max_attempts=1).enqueue(str(tmp_path))
         program = programs.python("-m", *command.split())
         program.has_said("Its job stays running")
         program.send(signal.SIGTERM)
+        (tmp_path / "stopping").touch()
         assert (program.ended(), job.refresh().status) == (0, State.FAILED)
-
-
-@on_sqlite
-@pytest.mark.slow
-def test_sigterm_leaves_no_task_on_the_programs_loop(programs: Programs) -> None:
-    with Rota(programs.url) as app:
-        app.named("charge").using(queue="mail").enqueue()
-        program = programs.script("awaiting_script.py")
-        program.has_said("the program is ready")
-        program.has_said("a charge has begun")
-        program.send(signal.SIGTERM)
-        assert program.ended() == 143
+        assert (tmp_path / "written").exists()

@@ -376,7 +376,6 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
         from rota.worker.supervisor.systemd import Announcer, Notifier
 
         worker.liveness = Announcer(Notifier())
-    worker._slots.process_exits = True
     known = threading.enumerate()
     try:
         status = worker.run()

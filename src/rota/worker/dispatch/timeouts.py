@@ -140,7 +140,10 @@ class Timeouts:
 
     def _record(self, attempt: Attempt, outcome: Outcome) -> None:
         if attempt in self._slots.delays:
-            effect = f"Its job stays running for up to {_delay_limit(attempt):g} s more, so that later jobs keep their order"
+            effect = (
+                f"Its job stays running for up to {_delay_limit(attempt):g} s more, so that later jobs keep their order. "
+                "If the worker is killed meanwhile, this timeout is not recorded, and the job may run again"
+            )
         else:
             effect = "It can overwrite the work of its retry, or of a later job with its key"
         reassigned = self._slots.abandon(attempt, outcome)
