@@ -40,6 +40,11 @@ class Reader:
         return load(self.rows)
 
 
+class CallableReader(Reader):
+    def __call__(self, ids) -> list[int]:
+        return self.load()
+
+
 CALLS = {
     "iterator": lambda rows: (load, rows),
     "changed dict": lambda rows: (load, {"rows": list(rows)}),
@@ -127,7 +132,8 @@ def test_the_task_makes_new_arguments_for_an_immediate_retry(app, kind):
     [
         (CALLS["method"], "Reader"),
         (lambda _: (lambda ids, rows, size: load(rows), [7], {"rows": [1]}, 2), "dict or list"),
-        (CALLS["default"], "function"),
+        (lambda rows: (lambda ids, *, rows=rows: load(rows), [7]), "list or list_iterator"),
+        (lambda rows: (CallableReader(rows), [7]), "CallableReader or list"),
     ],
 )
 def test_one_warning_names_the_inputs_for_which_the_task_runs_again(app, caplog, make_call, classes):

@@ -10,7 +10,7 @@ from enum import Enum
 from functools import partial
 from io import IOBase
 from pathlib import PurePath
-from types import FunctionType, MethodType
+from types import BuiltinMethodType, FunctionType, MethodType
 from typing import Any
 
 from rota.codec.steps.arguments import StepArguments
@@ -63,7 +63,9 @@ class StepInputs:
 
     def class_names(self) -> list[str]:
         """Return the names of the classes of the inputs that a call could change."""
-        inputs = [each for each in self.objects() if not is_constant(each)] or [self._function]
+        inputs = [each for each in (*self.objects(), *_defaults(self._function)) if not is_constant(each)]
+        if not inputs or type(self._function) not in (FunctionType, MethodType, BuiltinMethodType):
+            inputs.append(self._function)
         return sorted({type(each).__name__ for each in inputs})
 
     def are_fresh(self, lasting: Lasting) -> bool:
@@ -114,8 +116,7 @@ class StepInputs:
             return True
         if type(function) is not FunctionType or list(map(id, closure_values(function))) != list(map(id, self._closure)):
             return False
-        values = [*self._closure, *(function.__defaults__ or ()), *(function.__kwdefaults__ or {}).values()]
-        return all(is_constant(each) or each in lasting for each in values)
+        return all(is_constant(each) or each in lasting for each in (*self._closure, *_defaults(function)))
 
     def _snapshot(self, lasting: Lasting) -> Snapshot:
         return Snapshot([self._function, *self._args, *self._kwargs.values()], lasting)
@@ -130,6 +131,12 @@ class StepInputs:
 
     def _have_changed(self) -> bool:
         return StepArguments(self._function, self._args, self._kwargs).digest != self.arguments.digest
+
+
+def _defaults(function: object) -> list[object]:
+    if (plain := plain_function(function)) is None:
+        return []
+    return [*(plain.__defaults__ or ()), *(plain.__kwdefaults__ or {}).values()]
 
 
 def _members(value: Any) -> list[object]:
