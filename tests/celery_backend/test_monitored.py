@@ -64,6 +64,11 @@ def later():
 def unrelated(self, channel):
     self.client.get("/")
     channel.client.post("hello")
+
+def reused_name(connection, others):
+    server = connection.default_channel.client
+    for server in others:
+        server.send("hello")
 """
 EXPIRING = """
 import os, time

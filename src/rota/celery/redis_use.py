@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import re
 import sys
+from collections import Counter
 from collections.abc import Callable, Collection, Iterator
 from contextlib import suppress
 from pathlib import Path
@@ -38,7 +39,7 @@ class Client:
 def differences(celery: Any) -> Iterator[str]:
     """Yield the places in the application's source that reach the broker through a Redis client."""
     for path in _sources(celery):
-        with suppress(OSError, SyntaxError, ValueError):
+        with suppress(OSError, SyntaxError, ValueError, RecursionError):
             if re.search("from_url|create_redis|llen|channel", source := path.read_text("utf-8")):
                 where = path.relative_to(Path.cwd()) if path.is_relative_to(Path.cwd()) else path
                 yield from (f"{where}:{line} {how}" for line, how in _uses(ast.parse(source), celery.amqp.queues))
@@ -51,11 +52,10 @@ def _uses(tree: ast.AST, queues: Collection[str]) -> Iterator[tuple[int, str]]:
     channel_clients = {name for name, _ in values} - {name for name, value in values if not value.endswith(".client")}
     items = (node for node in ast.walk(tree) if isinstance(node, ast.withitem))
     values += [(ast.unparse(item.optional_vars), ast.unparse(item.context_expr)) for item in items if item.optional_vars]
-    # Scopes are not followed, so a name is known only if it has one value in the whole file and is no parameter.
-    latest = dict(values)
-    ambiguous = {name for name, value in values if value != latest[name]}
-    ambiguous |= {node.arg for node in ast.walk(tree) if isinstance(node, ast.arg)}
-    known = {name: value for name, value in values if name not in ambiguous}
+    # Scopes are not followed, so a name is known only if all its bindings in the file give it the same value.
+    bindings = Counter(ast.unparse(node) for node in ast.walk(tree) if isinstance(getattr(node, "ctx", None), ast.Store))
+    bindings.update(node.arg for node in ast.walk(tree) if isinstance(node, ast.arg))
+    known = {name: value for (name, value), count in Counter(values).items() if count == bindings[name]}
     for node in ast.walk(tree):
         if not isinstance(node, ast.Call):
             continue
