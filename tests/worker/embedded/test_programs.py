@@ -216,3 +216,15 @@ def test_a_shutdown_waits_for_the_timed_out_thread_of_a_sequence(programs: Progr
         (tmp_path / "stopping").touch()
         assert (program.ended(), job.refresh().status) == (0, State.FAILED)
         assert (tmp_path / "written").exists()
+
+
+@on_sqlite
+@pytest.mark.slow
+def test_sigterm_leaves_no_task_on_the_programs_loop(programs: Programs) -> None:
+    with Rota(programs.url) as app:
+        app.named("charge").using(queue="mail").enqueue()
+        program = programs.script("awaiting_script.py")
+        program.has_said("the program is ready")
+        program.has_said("a charge has begun")
+        program.send(signal.SIGTERM)
+        assert program.ended() == 143
