@@ -11,6 +11,8 @@ from rota.model import State
 from rota.stores.shared.app_retentions import read_app_retentions
 from rota.stores.shared.tenants import first_tenant
 
+pytestmark = pytest.mark.slow
+
 RELEASE = "0.7.0"
 
 
@@ -26,7 +28,6 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_every_job_goes_on_where_it_was(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
