@@ -6,14 +6,20 @@ from collections import Counter, defaultdict
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from itertools import combinations
 from math import inf
 from typing import Any
 
 from rota import State
-from rota.model import AdmissionResult, Filter, Inserted, JobRow, Reserved
+from rota.model import AdmissionResult, Claimed, Filter, Inserted, JobRow, Reserved
 from rota.stores.base import Store
 from simulation.kernel import Kernel
 from simulation.network import Link
+
+RACE = 0.05
+"""Seconds by which a job may start before an earlier one that another worker claimed first."""
+MISS = 1.0
+"""The same, if the earlier job missed its start time. A job reserves another within that time."""
 
 
 @dataclass(frozen=True)
@@ -23,6 +29,7 @@ class Bucket:
     rate: float
     burst: int = 1
     tolerance: float = 0.02
+    key: int | None = None
 
 
 @dataclass(frozen=True)
@@ -56,6 +63,12 @@ class Spec:
     """Whether it ends its worker's process at every attempt."""
     exit_status: int = 0
     """The status of a program that its first run starts."""
+
+    @property
+    def partition(self) -> object:
+        """The partition of its only limit, or `None` if it has none or several."""
+        partitions = [*self.permits, self.bucket] if self.bucket else self.permits
+        return partitions[0] if len(partitions) == 1 else None
 
 
 @dataclass
@@ -123,6 +136,10 @@ class Promises:
         self._last_start: dict[Bucket, int] = {}
         self._reserved: dict[tuple[Link, str], tuple[Reply, int]] = {}
         """Each job's latest reservation on a worker, and how often it has missed its start since the claim."""
+        self._held: dict[str, JobRow] = {}
+        """The jobs that a limit has held since their last claim. It may have requeued them."""
+        self._held_at: dict[str, float] = {}
+        """When each job was first held."""
 
     def note(self, text: str) -> None:
         self.trace.append(f"{self._kernel.now:.6f} {text}")
@@ -160,6 +177,14 @@ class Promises:
         if claimed := getattr(result, "claimed", None):
             self.note(f"{link.process.name} claims {[self.specs[job.id].number for job in claimed]}")
             self._check_claims([job.id for job in claimed])
+            for job in claimed:
+                self._held.pop(job.id, None)
+            if name in ("admit", "finish"):  # a batch collects its other items wherever they wait
+                self._check_held_jobs_are_claimed_first(claimed)
+        if name == "admit" and result.held:
+            for row in self._store.find(Filter((State.HELD,)), 10_000):
+                self._held[row.id] = row
+                self._held_at.setdefault(row.id, now)
         if isinstance(reserved := result.starts if name == "admit" else result, Reserved):
             self._check_spacing(reserved)
         if ends:
@@ -280,6 +305,31 @@ class Promises:
             passed = [row for row in self._store.get(before) if row.state is State.QUEUED and not row.claim]
             self.require(not passed, f"priority: job {max(ranks)[1]} overtook another")
 
+    def _check_held_jobs_are_claimed_first(self, claimed: list[Claimed]) -> None:
+        """Check that no earlier job of the same partition and queue is left held. Simulated claims are never simultaneous."""
+        for job in claimed:
+            spec = self.specs[job.id]
+            if spec.partition is None or self.forgot:
+                continue
+            rivals = [row for row in self._held.values() if self.specs[row.id].partition == spec.partition]
+            earlier = [row.id for row in rivals if row.queue == job.queue and _position(row) < _position(job)]
+            passed = [self.specs[row.id].number for row in self._store.get(earlier) if row.state in (State.HELD, State.QUEUED)]
+            self.require(not passed, f"order: job {spec.number} was claimed before the held jobs {sorted(passed)}")
+
+    def check_held_jobs_started_first(self) -> None:
+        """Check that no job started before an earlier one that its partition already held. Only for runs without faults."""
+        by_partition = defaultdict(list)
+        for run in self.runs:
+            by_partition[self.specs[run.id].partition].append(run)
+        by_partition.pop(None, None)
+        for runs in by_partition.values():
+            for first, second in combinations(runs, 2):
+                numbers = self.specs[first.id].number, self.specs[second.id].number
+                if numbers[0] > numbers[1] and self._held_at.get(second.id, inf) < first.at:
+                    is_race = first.worker != second.worker and second.at - first.at < RACE
+                    has_missed = (second.misses or second.claim > 1) and second.at - first.at < MISS
+                    self.require(is_race or has_missed, f"order: job {numbers[0]} started before the held job {numbers[1]}")
+
     def _check_spacing(self, reserved: Reserved) -> None:
         for id, at in sorted(reserved.starts.items(), key=lambda item: item[1]):
             if (bucket := self.specs[id].bucket) is not None and bucket.burst == 1:
@@ -309,6 +359,10 @@ class Promises:
                 if units > bucket.burst + bucket.rate * (closes - opens):
                     self.require(False, f"rate: {units} units started between {at:.4f} and {closes:.4f} under {bucket}")
                     return
+
+
+def _position(job: JobRow | Claimed) -> tuple[int, int, str]:
+    return -job.priority, job.due, job.id
 
 
 def _tolerance(bucket: Bucket, run: Run, replies: set[Reply]) -> float:

@@ -228,7 +228,7 @@ def test_a_backlog_drains_at_the_rate(latency: float) -> None:
 @pytest.mark.slow
 def test_a_worker_that_is_short_of_cpu_slows_down_and_then_reaches_the_rate_again(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(TASKS, "paced", {"rate": "2000/s"})
-    monkeypatch.setattr("simulation.world.Bucket", lambda *_: Bucket(2000))
+    monkeypatch.setattr("simulation.world.Bucket", lambda *_, **__: Bucket(2000))
 
     def scenario(world: World) -> None:
         def on_reply(result: object, latency: float) -> None:

@@ -65,6 +65,11 @@ TASKS: dict[str, dict[str, Any]] = {
     "customer": {"concurrency": Limit(1, key=lambda number, **_: number // 3)},
     "wide": {"concurrency": 12},
     "paced": {"rate": "100/s"},
+    "slow": {"rate": "5/s"},
+    "slow_by_key": {"rate": Limit("3/s", key=lambda number, **_: number % 5)},
+    "bursty": {"rate": Limit("10/s", burst=5)},
+    "order": {"rate": Limit("10/s", name="partner")},
+    "refund": {"rate": Limit("10/s", name="partner")},
     "batched": {"size": 8, "wait": 0.3, "by": lambda item: item[0] % 2, "timeout": 2 * LEASE},
     "few_calls": {"size": 5, "wait": 0.1, "concurrency": 2},
     "metered_calls": {"size": 6, "wait": 0.1, "rate": Limit("100/s", burst=60, cost=lambda item: _item_cost(item[0]))},
@@ -182,6 +187,13 @@ class World(logging.Handler):
             link.weather = Weather(self.weather.latency, lost=0.2)
             self.kernel.spawn(link.process, partial(self._post if kind == "talking" else self._send_rivals, link, id))
         return id
+
+    def produce(self, per_second: float, seconds: float, job_seconds: float = 0.005) -> None:
+        """Keep enqueueing jobs of the workload's kinds for this long, at random times."""
+        until = self.kernel.now + seconds
+        while self.kernel.now < until:
+            self.enqueue(self.random.choice(self.kinds), job_seconds * self.random.uniform(0.5, 1.5))
+            self.kernel.sleep(self.random.expovariate(per_second))
 
     def enqueue_failing_program(self, seconds: float, exit_status: int) -> str:
         """Enqueue a job whose first run starts a program that exits with this status."""
@@ -330,6 +342,11 @@ class World(logging.Handler):
             "customer": {"permits": ((f"customer {number // 3}", 1),)},
             "wide": {"permits": (("wide", 12),)},
             "paced": {"bucket": Bucket(100)},
+            "slow": {"bucket": Bucket(5)},
+            "slow_by_key": {"bucket": Bucket(3, key=number % 5)},
+            "bursty": {"bucket": Bucket(10, 5, 0.1)},
+            "order": {"bucket": Bucket(10)},
+            "refund": {"bucket": Bucket(10)},
             "metered_calls": {"bucket": Bucket(100, 60, 0.1), "cost": _item_cost(number)},
             "metered": {"bucket": Bucket(300, 50, 0.1), "cost": self.random.choice((2, 10, 40))},
         }

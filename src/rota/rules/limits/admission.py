@@ -60,6 +60,8 @@ class Usage(Struct, frozen=True):
     """The cost of a job that a rate holds. Cheaper jobs wait as long as that one, or they would keep it waiting forever."""
     key_size: Size | None = None
     """The size of this partition's key, if it has one of its own."""
+    recheck_at: Micros | None = None
+    """When the partition next requeues held jobs, or `None` if it holds none."""
 
 
 class Candidate(Struct, frozen=True):
@@ -69,6 +71,8 @@ class Candidate(Struct, frozen=True):
     instances: tuple[Partition, ...] = ()
     costs: Mapping[str, int] | None = None
     """The units that it uses, by the name of a rate limit. The default is one."""
+    is_new: bool = False
+    """Whether it comes straight from its queue, and no partition has requeued it."""
 
 
 class Admitted(Struct, frozen=True):
@@ -87,6 +91,8 @@ class Held(Struct, frozen=True):
     """The first of the job's partitions that is full."""
     until: Micros | None = None
     """When that partition has capacity again, or `None` if a running job must end first."""
+    yields: bool = False
+    """Whether that partition has a free start time, which belongs to the jobs that it already holds."""
 
 
 Decision = Admitted | Held
@@ -145,6 +151,9 @@ def admit(
     admitted beyond `slots`, up to a total of `starts`. The exception is a job whose cost takes a bucket longer than `HORIZON`
     to replenish: if it found no slot in time, it would return to the queue and its cost would be lost.
 
+    A new job reserves no start time that belongs to held jobs. Those are the times from the partition's next recheck on, and
+    all that follow the start of a requeued job. The new job is held instead, and the recheck requeues the jobs in claim order.
+
     Runs in time linear in the number of candidates and their partitions.
 
     >>> jobs = [Candidate(id, (Partition("partner"),)) for id in "abc"]
@@ -176,7 +185,7 @@ def admit(
         if taken >= slots and (taken >= starts or not rates):
             break
         for budget in rates:
-            budget.expect(candidate.costs.get(budget.partition.limit, 1) if candidate.costs else 1)
+            budget.expect(candidate)
         if taken >= slots and any(budget.is_costly for budget in rates):
             break
         full: _PartitionBudget | None = None
@@ -193,7 +202,7 @@ def admit(
         if full is not None:
             full.hold()
             opening = opens_at(full.size, full.usage, now)
-            decisions.append(Held(candidate.id, full.partition, opening))
+            decisions.append(Held(candidate.id, full.partition, opening, full.yields))
             openings.add(opening)
             continue
         if no_prefetch and taken >= prefetch_from:
@@ -220,6 +229,11 @@ class _PartitionBudget:
         self._usage = usage
         self._now, self._until = now, until
         self._cost = 1
+        self._is_new = False
+        self._held_from = usage.recheck_at
+        """For a rate that holds jobs, the time from which its start times belong to them."""
+        self.yields = False
+        """Whether the next job must leave its start time to the held jobs."""
         self.interval = 0
         """For a rate, the time in which the cost of the next job is replenished."""
         self.next_start = now
@@ -240,13 +254,18 @@ class _PartitionBudget:
         """Whether the next job would take saved-up units that the horizon does not replenish."""
         return isinstance(self.size, Rate) and self.size.is_bucket and self.interval > HORIZON
 
-    def expect(self, cost: int) -> None:
-        """Find the start time of a job of this cost under a rate. Without a reservation it must start now, unprefetched."""
+    def expect(self, job: Candidate) -> None:
+        """Find the start time of a job under a rate. Without a reservation it must start now, unprefetched."""
         assert isinstance(self.size, Rate)
-        self._cost, self.interval = cost, self.size.span(cost)
+        cost = job.costs.get(self.partition.limit, 1) if job.costs else 1
+        self._cost, self.interval, self._is_new = cost, self.size.span(cost), job.is_new
         self.next_start = next_start(self.size, self._usage, self._now, cost)
-        self.free = int(not self.holds and self.next_start <= (self._now if self._until is None else self._until))
-        self.free_for_prefetch = 0 if self._until is None else self.free
+        if self._until is None:
+            self.free = int(not self.holds and self.next_start <= self._now)
+            self.free_for_prefetch = 0
+            return
+        self.yields = job.is_new and self._held_from is not None and self._held_from <= self.next_start <= self._until
+        self.free = self.free_for_prefetch = int(not (self.holds or self.yields) and self.next_start <= self._until)
 
     def take(self, start: Micros) -> None:
         self.admitted += 1
@@ -255,6 +274,8 @@ class _PartitionBudget:
         if isinstance(self.size, Rate):
             used = units_in_use(self.size, self._usage, start) + self._cost
             self._usage = replace(self._usage, started_at=start, used=None if used == 1 else used, wanted=None)
+            if self._held_from is not None and not self._is_new:
+                self._held_from = self._now
 
     def hold(self) -> None:
         if isinstance(self.size, Rate) and self.size.has_costs and not self.holds:

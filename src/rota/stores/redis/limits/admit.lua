@@ -28,20 +28,6 @@ if Limits.changed_overrides(overrides) then return done(pack(false)) end
 
 fetch(ids)
 
--- A rate limit requeues its held jobs only LEAD before their start time. If fairness keys take turns or jobs have costs, other
--- jobs must not reserve those start times first. The claim then *yields* to the held jobs: in a partition that holds jobs, it
--- reserves start times only up to LEAD ahead.
-local yields_to_held = by_key or next(costs) ~= nil
-if yields_to_held and starts > 0 then
-  for _, id in ipairs(ids) do
-    local job = load(id)
-    if job and job[PARTITION] then -- a candidate was itself held, so this claim serves the held jobs and need not yield
-      yields_to_held = false
-      break
-    end
-  end
-end
-
 local partitions = {} -- the states of the partitions read so far, by `Partitions.name`
 
 -- Return a partition's state for this claim, which the code calls a `status`. `permit` identifies the partition as [limit name,
@@ -49,10 +35,11 @@ local partitions = {} -- the states of the partitions read so far, by `Partition
 --
 -- `left` is how many more jobs the partition admits, and `prefetch_left` is how many of those may be prefetched. For a rate,
 -- the loop over the candidates sets these two fields for each job. Only a rate has a `horizon`, which is the latest start time
--- that this claim may reserve.
+-- that this claim may reserve. If the rate holds jobs, its start times from `held_from` on belong to them.
 --
--- The claim later sets `taken` if a rate has given out a start, `holding` if the partition has held a job, and `blocked` if a
--- rate with costs has held a job and therefore admits no further job.
+-- The claim later sets `taken` if a rate has given out a start, `yields` while a candidate must leave its start time to the
+-- held jobs, `holding` if the partition has held a job for lack of capacity, and `blocked` if a rate with costs has held a job
+-- and therefore admits no further job.
 local function get_partition(permit)
   local name = Partitions.name(permit)
   if partitions[name] then return partitions[name] end
@@ -67,12 +54,10 @@ local function get_partition(permit)
     status.left = is_available and capacity - status.running or 0
     status.prefetch_left = Limits.prefetch_capacity(capacity) - status.running
   elseif status.size then
-    if starts == 0 then
-      status.horizon = now
-    elseif yields_to_held and status.held > 0 then
-      status.horizon = now + LEAD
-    else
+    status.horizon = now
+    if starts > 0 then
       status.horizon = now + HORIZON
+      status.held_from = status.recheck_at
     end
   end
   partitions[name] = status
@@ -137,6 +122,7 @@ end
 local admitted, held, scanned_count = {}, {}, 0
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
+  local is_new = not candidate.job[PARTITION]
   -- Once the slots are full, only jobs under a rate are admitted, up to a total of `starts`.
   if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
   Limits.expect_job(rates, candidate.costs)
@@ -144,7 +130,9 @@ for _, candidate in ipairs(candidates) do
   -- A rate decides about one job at a time, so its `left` is 1 or 0. Without reservations (`starts` is 0), a job must start now
   -- and cannot be prefetched.
   for _, status in ipairs(rates) do
-    local can_start = not status.blocked and status.next_start <= status.horizon
+    local is_in_reach = status.next_start <= status.horizon
+    status.yields = is_in_reach and is_new and status.held_from and status.held_from <= status.next_start
+    local can_start = is_in_reach and not (status.blocked or status.yields)
     status.left = can_start and 1 or 0
     status.prefetch_left = starts > 0 and status.left or 0
   end
@@ -155,6 +143,7 @@ for _, candidate in ipairs(candidates) do
       full.blocked = true
       full.wanted = math.max(full.cost, full.wanted or 0)
     end
+    if not full.yields then full.holding = true end
     candidate.held_by = full
     held[#held + 1] = candidate
   elseif no_prefetch and #admitted >= immediate then
@@ -165,6 +154,7 @@ for _, candidate in ipairs(candidates) do
       status.admitted = status.admitted + 1
       status.left = status.left - 1
       status.prefetch_left = status.prefetch_left - 1
+      if status.held_from and not is_new then status.held_from = now end
     end
     Limits.take_start(rates, candidate.start or now)
   end
@@ -226,7 +216,6 @@ local function hold()
     job[STATE], job[PARTITION] = 'held', by.permit
     index_job(id, job)
     save(id, job)
-    by.holding = true
   end
 end
 

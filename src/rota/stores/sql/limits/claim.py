@@ -10,13 +10,13 @@ marked for another recheck, because other jobs may be held behind that job.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Claimed, Permits, Reserved, Rotation
-from rota.rules.limits.admission import HORIZON, LEAD, Admission, Candidate, Usage, admit, size_of
+from rota.rules.limits.admission import LEAD, Admission, Candidate, Usage, admit, size_of
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency, Rate, Size
 from rota.rules.limits.turns import Entry
@@ -95,21 +95,11 @@ def claim(
         return ClaimStep(exhausted=True, next_in=time_until_available(available_rows, due_rows))
 
     # Lock their partitions, and decide which of them start.
-    candidates = _with_partitions(context, jobs)
+    candidates = _with_partitions(context, jobs, last_held_by)
     required = {candidate.id: candidate.instances for candidate in candidates}
     involved = {*last_held_by.values(), *(partition for needed in set(required.values()) for partition in needed)}
     sizes, locked = lock_partitions(context, involved, len(jobs), send)
-    by_key = request.rotation is not None and request.rotation.by_key
-    # Held jobs are released only `LEAD` before their start. If keys take turns or jobs have costs, queued jobs must not reserve
-    # start times further ahead than that, or they would overtake the held jobs. This applies if one of the partitions holds
-    # jobs, which it shows by having a `recheck_at`, and if no candidate is itself a released job.
-    held_jobs_go_first = (
-        (by_key or has_costs(sizes)) and not last_held_by and any(each.recheck_at for each in locked.states.values())
-    )
-    horizon = LEAD if held_jobs_go_first else HORIZON
-    admitted, held, admission = _decide(
-        candidates, sizes, locked, slots=slots, at_once=at_once, limit=left, starts=starts, horizon=horizon
-    )
+    admitted, held, admission = _decide(candidates, sizes, locked, slots=slots, at_once=at_once, limit=left, starts=starts)
     start_times = admission.starts
     skipped = _skipped_partitions(last_held_by, required, sizes, locked, admitted, held)
     stopped_early = len(admitted) + len(held) < len(jobs)
@@ -119,7 +109,7 @@ def claim(
 
     # Write the decisions.
     calls = _write_calls(request.worker, claims, permits, locked, held, context.now)
-    if by_key:
+    if request.rotation is not None and request.rotation.by_key:
         released = [(job, last_held_by[job.id]) for job in jobs if job.id in last_held_by]
         # A released job has had its turn if it starts, or if another partition holds it now.
         had_turn = [(job, by) for job, by in released if job.id in admitted or (job.id in held and held[job.id] != by)]
@@ -128,7 +118,8 @@ def claim(
         _note_holds(request.rotation, jobs, held)
     if start_times:
         calls.append(("set_start_times", {"ids": list(start_times), "jobs": as_json(start_times)}))
-    calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
+    holders = [each.by for each in admission.held if not each.yields]
+    calls += partition_update_calls(locked, sizes, admission.usage, holders, skipped, reserves=bool(request.starts))
     if stopped_early or skipped:
         # Wake other workers. They may take the candidates that this claim locked but left, or the jobs that the skipped
         # partitions will release.
@@ -155,7 +146,7 @@ def _note_holds(rotation: Rotation, jobs: Iterable[Claimed], held: Mapping[str, 
             note_move(rotation, job.task, Band(job.queue, job.priority, held[job.id]), Entry(job.fair or "", job.due, job.id))
 
 
-def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list[Candidate]:
+def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed], released: Container[str]) -> list[Candidate]:
     """Return each job with its costs and its partitions, among the limits that the worker knows.
 
     Most jobs have the same partitions, so the filtered tuples are cached and shared.
@@ -171,7 +162,7 @@ def _with_partitions(context: AdmissionContext, jobs: Iterable[Claimed]) -> list
             partitions = ()
         if partitions not in cache:
             cache[partitions] = tuple(partition for partition in partitions if partition.limit in context.names)
-        candidates.append(Candidate(job.id, cache[partitions], costs))
+        candidates.append(Candidate(job.id, cache[partitions], costs, is_new=job.id not in released))
     return candidates
 
 
@@ -183,14 +174,13 @@ def _decide(
     at_once: int,
     limit: int,
     starts: int,
-    horizon: Micros,
 ) -> tuple[dict[str, None], dict[str, Partition], Admission]:
     """Return the admitted jobs in order, the partition that holds each held job, and the result of the rule `admit`.
 
     The first result is a dict that serves as an ordered set. Once the slots are full, jobs without limits are prefetched, up to
     the first job that has a limit.
     """
-    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts, horizon)
+    admission = admit(candidates, sizes, locked.usage, locked.now, slots, at_once, starts)
     admitted = dict.fromkeys(admission.admitted)
     if len(admitted) == slots:
         for candidate in candidates[len(admission.decisions) :]:
@@ -216,7 +206,7 @@ def _skipped_partitions(
         if (id in admitted and partition not in required[id]) or (id in held and held[id] != partition)
     }
     # Only a partition that holds jobs has a `recheck_at`.
-    return [partition for partition in sorted(unused) if locked.states[partition].recheck_at is not None]
+    return [partition for partition in sorted(unused) if locked.states[partition].usage.recheck_at is not None]
 
 
 def _permits(
@@ -267,9 +257,9 @@ def partition_update_calls(
 ) -> list[Call]:
     """Return the query that updates the partitions, if any of them changed.
 
-    `after` has the new usage of the partitions that were used. `holders` are the partitions that have just held a job, and
-    `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate limit opens `LEAD`
-    early.
+    `after` has the new usage of the partitions that were used. `holders` are the partitions that have just held a job for
+    lack of capacity, and `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate
+    limit opens `LEAD` early.
 
     Two times are computed for each partition. `opens_at` is when the partition gains capacity merely because time passes.
     `recheck_at` is when the partition next tries to release held jobs, and is `None` if it holds none.
@@ -282,7 +272,7 @@ def partition_update_calls(
         size = size_of(partition, sizes, before.usage)
         usage = after.get(partition, before.usage)
         available_at = before.available_at(size, usage, now)
-        opens_at, recheck_at = before.opens_at, before.recheck_at
+        opens_at, recheck_at = before.opens_at, before.usage.recheck_at
         if isinstance(size, Rate) and available_at is not None:
             if available_at - lead > now:
                 available_at -= lead
@@ -317,7 +307,7 @@ def partition_update_calls(
                     wanted=usage.wanted,
                 )
             )
-        elif (opens_at, recheck_at) != (before.opens_at, before.recheck_at):
+        elif (opens_at, recheck_at) != (before.opens_at, before.usage.recheck_at):
             updates.append(
                 PartitionUpdate(
                     name=partition.limit, key=partition.key, opens_at=opens_at, recheck_at=recheck_at, wanted=usage.wanted

@@ -63,7 +63,6 @@ class PartitionState(Struct, frozen=True):
 
     usage: Usage
     opens_at: Micros | None
-    recheck_at: Micros | None
     adopted: bool
     """Whether an adopted job is among the running jobs that were counted."""
 
@@ -157,8 +156,8 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
         name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, used, wanted, size = row
         if running is None:  # the running jobs were not counted, so assume that all `taken` permits belong to running jobs
             running = taken
-        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size))
-        states[Partition(name, key)] = PartitionState(usage, opens_at, recheck_at, bool(adopted))
+        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size), recheck_at)
+        states[Partition(name, key)] = PartitionState(usage, opens_at, bool(adopted))
         if stale is not None and stale != "[]":
             stale_permits.append(stale)
         times.append(now)
