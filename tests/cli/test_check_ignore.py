@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import json
-import runpy
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -75,9 +74,7 @@ def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
 
 def test_names_are_distinct_and_documented() -> None:
     docs = Path(__file__).parents[2] / "docs"
-    source = (docs / "operations" / "monitoring.md").read_text("utf-8")
-    warnings = runpy.run_path(str(docs / "build_reference.py"))["store_warnings"]()
-    page = source.replace('--8<-- "build/reference/store_warnings.txt"', warnings)
+    page = (docs / "operations" / "monitoring.md").read_text("utf-8")
     assert len(set(NAMES)) == len(ProblemKind) + len(StoreWarning)
     assert [name for name in NAMES if f"`{name}`" not in page] == []
 

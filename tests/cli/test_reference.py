@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import runpy
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -29,9 +28,9 @@ COMMANDS = dict(commands(rota, "rota"))
 
 
 def test_the_generated_reference_has_each_option_of_each_command() -> None:
-    generated = runpy.run_path(str(DOCS / "build_reference.py"))["commands"]()
+    generated = (DOCS / "reference" / "commands.md").read_text("utf-8")
     for path, command in COMMANDS.items():
-        text = generated.partition(f"### `{path} --help`")[2].partition("###")[0]
+        text = generated.partition(f"\n## `{path}`")[2].partition("\n## ")[0]
         options = [name for param in command.params if isinstance(param, click.Option) for name in param.opts]
         assert [name for name in [path, *options] if name not in text] == []
 

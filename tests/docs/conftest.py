@@ -28,14 +28,11 @@ def site(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def _build(work: Path) -> Path:
     project = work / "project"
-    for folder in ("docs", "src", "bench"):
-        shutil.copytree(ROOT / folder, project / folder, ignore=shutil.ignore_patterns("__pycache__"))
-    for file in (ROOT / "zensical.toml", *ROOT.glob("*.md")):
-        shutil.copy(file, project)
+    shutil.copytree(ROOT / "docs", project / "docs", ignore=shutil.ignore_patterns("__pycache__"))
+    shutil.copy(ROOT / "zensical.toml", project)
     # `make docs` downloads Mermaid. No test draws a diagram, so an empty file is enough.
     (project / "docs" / "assets").mkdir(exist_ok=True)
     (project / "docs" / "assets" / "mermaid.min.js").write_text("")
-    subprocess.run([sys.executable, "docs/build_reference.py"], cwd=project, check=True)
     subprocess.run([sys.executable, "-m", "zensical", "build"], cwd=project, check=True)
     return project / "site"
 

@@ -41,6 +41,10 @@ VARYING = re.compile(r"^\d\d:\d\d:\d\d |  \[.*\]$")
 """The time, id and duration in a log line."""
 
 
+def is_generated(page: Path) -> bool:
+    return "by `make reference`. Do not edit this page." in page.read_text("utf-8")
+
+
 class Reader:
     def __init__(self, folder: Path, environment: dict[str, str]) -> None:
         self.folder = folder

@@ -12,6 +12,7 @@ from pathlib import Path
 import click
 import pytest
 
+from docs.reader import is_generated
 from rota import BoundTask, Cron, EventKind, Rota, State, Transition
 from rota.admin.health.problems.kinds import ProblemKind
 from rota.cli.group import rota as command_line
@@ -27,7 +28,7 @@ pytestmark = pytest.mark.slow
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
 PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
-GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name != "CHANGELOG.md")
+GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name != "CHANGELOG.md" and not is_generated(path))
 
 
 def options(*functions: Callable[..., object]) -> list[str]:
@@ -70,6 +71,8 @@ def test_every_event_state_move_and_problem_is_in_a_guide() -> None:
 def command_lines() -> Iterator[tuple[str, str]]:
     """The lines of the documentation that call `rota`, each with its page."""
     for page in PAGES:
+        if page.name == "benchmarks.md":  # its `rota async` is the name of a row
+            continue
         text = page.read_text("utf-8")
         blocks = re.findall(r"^```(?:console|sh|bash|ini)\n(.*?)^```", text, re.DOTALL | re.MULTILINE)
         lines = [line for block in blocks for line in block.splitlines()]
@@ -128,9 +131,8 @@ def leads_somewhere(page: str, target: str) -> bool:
 
 @cache
 def anchors(page: Path) -> set[str]:
-    """The anchors of a page's headings, as GitHub makes them, with those of the files that it includes."""
+    """The anchors of a page's headings, as GitHub makes them."""
     text = re.sub(r"```.*?```", "", page.read_text("utf-8"), flags=re.DOTALL)
-    text = re.sub(r'^--8<-- "(.*\.md)"$', lambda found: (ROOT / found[1]).read_text("utf-8"), text, flags=re.MULTILINE)
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
     return {re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings}
 

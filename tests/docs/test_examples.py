@@ -15,7 +15,7 @@ from sybil import Document
 from sybil.parsers.markdown import PythonCodeBlockParser, SkipParser
 
 import rota
-from docs.reader import WALKTHROUGHS
+from docs.reader import WALKTHROUGHS, is_generated
 from rota import Rota
 from rota.worker import Worker
 from support.stores import fresh_url
@@ -27,6 +27,7 @@ REDIS = "redis://localhost:6379/0"
 """What the pages call a server; here it is one of the tests'."""
 PAGES = [ROOT / "README.md", ROOT / "CONTRIBUTING.md", *sorted((ROOT / "docs").rglob("*.md"))]
 PAGES = [page for page in PAGES if page not in WALKTHROUGHS]  # test_walkthroughs.py follows those beside a worker
+PAGES = [page for page in PAGES if not is_generated(page)]  # the examples of docstrings run in their modules
 PAGES.append(ROOT / "examples" / "guestbook" / "from-senro.md")
 MODULES = [
     "rota",

@@ -29,7 +29,7 @@ def test_each_module_of_the_layout_is_in_its_folder() -> None:
 
 
 def test_each_path_in_the_text_is_part_of_a_real_path() -> None:
-    files = [file for folder in ("src", "tests") for file in (ROOT / folder).rglob("*.py")]
+    files = [file for folder in ("src", "tests", "docs") for file in (ROOT / folder).rglob("*.py")]
     files += ROOT.glob("*.py")
     paths = "\n".join(f"/{file.relative_to(ROOT).as_posix()}" for file in files)
     text = "\n".join(page.read_text("utf-8") for page in (CONTRIBUTING, ROOT / "ARCHITECTURE.md"))

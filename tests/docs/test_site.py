@@ -22,14 +22,12 @@ INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", 
 """The methods of `Worker` that only the supervisor and the embedded worker call, and the old name of `store_exists`."""
 
 
-@pytest.mark.parametrize(
-    ("page", "module", "cls"), [("app", "rota", Rota), ("stores", "rota.stores", Store), ("workers", "rota.worker", Worker)]
-)
-def test_every_method_is_on_its_api_page(site: Path, page: str, module: str, cls: type) -> None:
+@pytest.mark.parametrize(("page", "cls"), [("app", Rota), ("stores", Store), ("workers", Worker)])
+def test_every_method_is_on_its_api_page(site: Path, page: str, cls: type) -> None:
     html = (site / "reference" / "api" / page / "index.html").read_text("utf-8")
     methods = [name for name, _ in inspect.getmembers(cls, callable) if not name.startswith("_") and name not in INTERNAL]
     assert methods
-    headings = re.findall(rf'id="{module}\.{cls.__name__}\.(\w+)"', html)
+    headings = re.findall(rf"<h3 [^>]*><code>{cls.__name__}\.(\w+)</code>", html)
     async_forms = re.findall(r"Async form: <code>(\w+)</code>", html)
     assert sorted(set(methods) - {*headings, *async_forms}) == []
     assert not set(headings) & set(async_forms)
@@ -37,12 +35,20 @@ def test_every_method_is_on_its_api_page(site: Path, page: str, module: str, cls
 
 def test_task_is_the_first_member_on_the_page_of_the_app(site: Path) -> None:
     html = (site / "reference" / "api" / "app" / "index.html").read_text("utf-8")
-    assert re.findall(r'id="rota\.Rota\.(\w+)"', html)[0] == "task"
+    assert re.findall(r"<h3 [^>]*><code>Rota\.(\w+)</code>", html)[0] == "task"
 
 
 def test_no_api_page_shows_a_private_member_or_a_test(site: Path) -> None:
     pages = "".join(page.read_text("utf-8") for page in (site / "reference" / "api").rglob("*.html"))
-    assert re.findall(r'id="(rota[\w.]*\.(?:_|test_)\w+)"', pages) == []
+    assert re.findall(r"<(?:h[23] [^>]*|li)><code>((?:[\w.]*\.)?(?:_|test_)\w+)", pages) == []
+
+
+def test_the_site_gives_each_api_heading_the_anchor_that_github_does(site: Path) -> None:
+    for page in (ROOT / "docs" / "reference" / "api").glob("*.md"):
+        headings = re.findall(r"(?m)^##+ (.*)", page.read_text("utf-8"))
+        html = site / "reference" / "api" / ("" if page.stem == "index" else page.stem) / "index.html"
+        on_github = [re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-") for heading in headings]
+        assert re.findall(r'<h[23] id="([^"]+)"', html.read_text("utf-8")) == on_github
 
 
 def test_no_table_is_shown_as_text(site: Path) -> None:
@@ -72,7 +78,6 @@ def test_a_broken_link_or_anchor_fails_the_build(tmp_path: Path, target: str, bu
     (tmp_path / "zensical.toml").write_text(config, "utf-8")
     docs = tmp_path / "docs"
     docs.mkdir()
-    shutil.copy(ROOT / "docs" / "api_extension.py", docs)
     shutil.copytree(ROOT / "docs" / "overrides", docs / "overrides")
     (docs / "index.md").write_text(f"# Home\n\n[Link]({target})\n")
     (docs / "other.md").write_text("# Other\n\n## Section\n")

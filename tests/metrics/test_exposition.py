@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import runpy
 import socket
 import sys
 import threading
@@ -204,7 +203,7 @@ def test_a_store_without_optional_roles_reports_the_rest(memory, monkeypatch):
 
 
 def test_every_metric_is_documented(memory):
-    page = runpy.run_path(str(Path(__file__).parents[2] / "docs/build_reference.py"))["metrics"]()
+    page = (Path(__file__).parents[2] / "docs/operations/metrics.md").read_text("utf-8")
     assert set(re.findall(r"^# TYPE (\w+)", Scrape(memory).text, re.MULTILINE)) == set(
         re.findall(r"^\| `(rota_\w+)`", page, re.MULTILINE)
     )

@@ -1,12 +1,13 @@
-"""Write the parts of the manual that the code already has. `make docs` runs this before it builds the site.
+"""The tables and diagrams that stand inside written pages, and the page of commands. They need only Rota and its extras.
 
-A page includes a part with the line `--8<-- "build/reference/NAME.txt"`, and says where a reader on GitHub finds it instead.
+A block stands between `<!-- generated NAME: run make reference -->` and `<!-- end of NAME -->`. `BLOCKS` has the names.
 """
 
 from __future__ import annotations
 
 import ast
 import inspect
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from enum import StrEnum
 from itertools import pairwise
@@ -20,15 +21,43 @@ from rota.admin.health.problems.kinds import JOB_PROBLEMS, ProblemKind
 from rota.cli.group import rota
 from rota.http import operations
 from rota.metrics import Collector, alert_rules
-from rota.model import StoreWarning
+from rota.model import FINAL, TRANSITIONS, State, StoreWarning
 
-ROOT = Path(__file__).parents[1]
+DOCS = Path(__file__).parents[1]
+BLOCK = re.compile(r"(<!-- generated (\w+): run make reference -->\n).*?(<!-- end of \2 -->)", re.DOTALL)
+
+
+def pages_with_blocks() -> dict[Path, str]:
+    """Return the up-to-date text of each page that has a generated block."""
+    texts = {path: path.read_text("utf-8") for path in sorted(DOCS.rglob("*.md"))}
+    return {path: BLOCK.sub(_filled, text) for path, text in texts.items() if BLOCK.search(text)}
+
+
+def _filled(block: re.Match[str]) -> str:
+    start, name, end = block.groups()
+    return f"{start}\n{BLOCKS[name]()}\n{end}"
+
+
+def anchor(heading: str) -> str:
+    """Return the anchor that GitHub and the site give a heading."""
+    return re.sub(r"[^\w\- ]", "", heading.lower()).replace(" ", "-")
 
 
 def commands() -> str:
-    """Return each command's `--help`."""
-    top = click.Context(rota, info_name="rota", terminal_width=88)
-    return "\n".join(f"### `{each.command_path} --help`\n\n```text\n{each.get_help()}\n```\n" for each in _contexts(top))
+    """Return a page with each command's `--help`."""
+    sections = [f"## `{each.command_path}`\n\n```text\n{each.get_help()}\n```\n" for each in _contexts(_top())]
+    introduction = "[Command line](cli.md) has an overview, the shared conventions and the JSON fields.\n"
+    return "\n".join(["# Commands and their options\n", introduction, *sections])
+
+
+def command_list() -> str:
+    _, *contexts = _contexts(_top())
+    rows = [(f"[`{each.command_path}`](commands.md#{anchor(each.command_path)})", each.command.short_help) for each in contexts]
+    return _table(("Command", "Purpose"), rows)
+
+
+def _top() -> click.Context:
+    return click.Context(rota, info_name="rota", terminal_width=88)
 
 
 def _contexts(context: click.Context) -> Iterator[click.Context]:
@@ -40,9 +69,18 @@ def _contexts(context: click.Context) -> Iterator[click.Context]:
             yield from _contexts(click.Context(command, parent=context, info_name=name))
 
 
-def changelog() -> str:
-    """Return the changelog, with links that start at its page."""
-    return (ROOT / "CHANGELOG.md").read_text("utf-8").replace("](docs/", "](../")
+def states() -> str:
+    """Return the state diagram."""
+    arrows: dict[tuple[str, str], list[str]] = {}
+    for transition, table in TRANSITIONS.items():
+        for before in State:
+            for after in sorted(table.get(before, ()), key=list(State).index):
+                if before != after:
+                    arrows.setdefault((before.value, after.value), []).append(transition.value)
+    lines = [f"    {before} --> {after}: {', '.join(names)}" for (before, after), names in arrows.items()]
+    ends = [f"    {state.value} --> [*]" for state in State if state in FINAL]
+    begins = ["    [*] --> scheduled: enqueue with a delay", "    [*] --> queued: enqueue"]
+    return "\n".join(["```mermaid", "stateDiagram-v2", *begins, *lines, *ends, "```", ""])
 
 
 def problems() -> str:
@@ -108,10 +146,4 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
 
 
-PARTS = (commands, changelog, problems, store_warnings, metrics, alerts, routes)
-
-if __name__ == "__main__":
-    folder = ROOT / "build" / "reference"
-    folder.mkdir(parents=True, exist_ok=True)
-    for part in PARTS:
-        (folder / f"{part.__name__}.txt").write_text(part(), "utf-8")
+BLOCKS = {block.__name__: block for block in (command_list, states, problems, store_warnings, metrics, alerts, routes)}
