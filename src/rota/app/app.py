@@ -870,7 +870,7 @@ class Rota:
         failed_since: datetime | None = None,
         failed_before: datetime | None = None,
     ) -> list[Job[Any]]:
-        """List jobs, newest first. For the next page, pass the id of the last job as `before`.
+        """List up to `limit` jobs, newest first. For the next page, pass the id of the last job as `before`.
 
         `search` takes what the dashboard's search box takes, such as `"order_id=4711"`, and may read every job. `failing`
         selects the jobs whose last attempt failed: failed ones, and those that wait for a retry. `failed_since` and
