@@ -217,7 +217,7 @@ def _with_values(default: str, module: griffe.Module) -> str:
 
     def value(name: re.Match[str]) -> str:
         member = module.members.get(name[0])
-        if member is None or (member.is_alias and not member.target_path.startswith("rota.")):
+        if member is None or (isinstance(member, griffe.Alias) and not member.target_path.startswith("rota.")):
             return name[0]
         constant = _resolved(member)
         if not isinstance(constant, griffe.Attribute):

@@ -52,7 +52,10 @@ def commands() -> str:
 
 def command_list() -> str:
     _, *contexts = _contexts(_top())
-    rows = [(f"[`{each.command_path}`](commands.md#{anchor(each.command_path)})", each.command.short_help) for each in contexts]
+    rows = []
+    for context in contexts:
+        link = f"[`{context.command_path}`](commands.md#{anchor(context.command_path)})"
+        rows.append((link, context.command.get_short_help_str()))
     return _table(("Command", "Purpose"), rows)
 
 
@@ -96,6 +99,7 @@ def store_warnings() -> str:
 def _docstrings(enum: type[StrEnum]) -> dict[str, str]:
     """Return the docstring of each member by its value. Python keeps none at run time, so they come from the source."""
     [cls] = ast.parse(inspect.getsource(enum)).body
+    assert isinstance(cls, ast.ClassDef)
     by_name = {
         ast.unparse(member.targets[0]): ast.literal_eval(docstring.value)
         for member, docstring in pairwise(cls.body)
@@ -108,7 +112,7 @@ def metrics() -> str:
     """Scrape an app that gives every metric a sample, because only samples have labels."""
     rows = []
     with Rota("memory://") as app:
-        task = app.task(lambda: current_job().receive("go"), name="wait", concurrency=1)
+        task = app.task(name="wait", concurrency=1)(lambda: current_job().receive("go"))
         task.schedule("0 3 * * *")
         task.enqueue()
         app.drain()

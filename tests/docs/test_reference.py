@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import ast
+import inspect
 import re
 import runpy
 import subprocess
 import sys
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
 
 import rota
 import rota.retries
+from docs.reader import is_generated
+from rota import Rota
+from rota.worker import Worker
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
@@ -46,3 +52,26 @@ def test_every_public_name_is_on_an_api_page() -> None:
 def test_the_navigation_lists_every_page_once() -> None:
     listed = re.findall(r'"([^"]+\.md)"', (ROOT / "zensical.toml").read_text("utf-8"))
     assert sorted(listed) == sorted(PAGES)
+
+
+def test_the_index_links_every_page() -> None:
+    linked = re.findall(r"\]\(([^)#]+\.md)", PAGES["index.md"])
+    assert set(PAGES) - set(linked) == {"index.md"}
+
+
+@pytest.mark.parametrize(("page", "function"), [("tasks/tasks.md", Rota.task), ("workers/workers.md", Worker)])
+def test_a_table_of_options_has_each_option_and_its_default(page: str, function: Callable[..., object]) -> None:
+    section = PAGES[page].partition("\n## Options\n")[2].partition("\n## ")[0]
+    rows = re.findall(r"^\| (`.*?`) \| (.*?) \|", section, re.MULTILINE)
+    shown = {name: default for names, default in rows for name in re.findall(r"`(\w+)`", names)}
+    parameters = inspect.signature(function).parameters.values()
+    defaults = {each.name: each.default for each in parameters if each.kind is each.KEYWORD_ONLY and each.name[0] != "_"}
+    assert sorted(shown) == sorted(defaults)
+    literals = {name: ast.literal_eval(default.strip("`")) for name, default in shown.items() if default.startswith("`")}
+    assert literals == {name: defaults[name] for name in literals}
+
+
+def test_the_written_pages_stay_short() -> None:
+    written = [page for page in [ROOT / "README.md", *DOCS.rglob("*.md")] if not is_generated(page)]
+    words = sum(len(BLOCKS["BLOCK"].sub("", page.read_text("utf-8")).split()) for page in written)
+    assert words <= 68_000

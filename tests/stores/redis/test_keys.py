@@ -228,9 +228,12 @@ def members(keys: Redis) -> Mapping[str, int]:
 
 
 def documented() -> dict[str, int]:
-    """Bytes of a job that waits, by what the guide's table calls it."""
-    found = re.findall(r"^\| (a job of .*?) \| ([\d,]+) bytes \|$", GUIDE.read_text("utf-8"), re.MULTILINE)
-    return {name: int(waiting.replace(",", "")) for name, waiting in found}
+    """Bytes of a job that waits. The guide links to the benchmarks for the small one."""
+    benchmarks = (GUIDE.parents[1] / "reference" / "benchmarks.md").read_text("utf-8")
+    [small] = re.findall(r"^\| Redis \| \*\*Rota\*\* \| ([\d,]+) bytes \|$", benchmarks, re.MULTILINE)
+    [large] = re.findall(r"1,000 characters, a waiting job adds ([\d,]+) bytes", GUIDE.read_text("utf-8"))
+    found = {"a job of one small argument": small, "a job of one text of 1,000 characters": large}
+    return {name: int(waiting.replace(",", "")) for name, waiting in found.items()}
 
 
 @pytest.mark.parametrize(
