@@ -59,6 +59,12 @@ def test_the_index_links_every_page() -> None:
     assert set(PAGES) - set(linked) == {"index.md"}
 
 
+def test_a_link_to_an_api_page_names_an_anchor() -> None:
+    guides = {page: text for page, text in PAGES.items() if page != "index.md" and not is_generated(DOCS / page)}
+    links = [(page, link) for page, text in guides.items() for link in re.findall(r"\]\(([./a-z]*api/\w+\.md)\)", text)]
+    assert [(page, link) for page, link in links if not link.endswith("index.md")] == []
+
+
 @pytest.mark.parametrize(("page", "function"), [("tasks/tasks.md", Rota.task), ("workers/workers.md", Worker)])
 def test_a_table_of_options_has_each_option_and_its_default(page: str, function: Callable[..., object]) -> None:
     section = PAGES[page].partition("\n## Options\n")[2].partition("\n## ")[0]

@@ -77,7 +77,7 @@ def documented_names() -> dict[str, list[str]]:
     """
     names = {path: set(import_module(path).__all__) for path in (*WITH_ALL, "rota.admin", "rota.mail", "rota.stores.base")}
     for page in Path("docs/reference/api").glob("*.md"):
-        for path, name in re.findall(r"^::: ([a-z_.]+)\.(\w+)$", page.read_text(encoding="utf-8"), re.MULTILINE):
+        for path, name in re.findall(r"^(?:::: |## `)([a-z_.]+)\.(\w+)\b", page.read_text(encoding="utf-8"), re.MULTILINE):
             if not path.startswith("rota.django"):
                 names.setdefault(path, set()).add(name)
     return {path: sorted(names[path]) for path in sorted(names)}

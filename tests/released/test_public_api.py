@@ -11,7 +11,7 @@ API = ROOT / "docs" / "reference" / "api"
 ROWS = (API / "index.md").read_text("utf-8").partition("## What is public")[2].splitlines()
 WHOLE, PARTLY, _ = (listed for row in ROWS if (listed := re.findall(r"`(rota[\w.]*)`", row)))
 PAGES = "".join(page.read_text("utf-8") for page in API.glob("*.md"))
-DOCUMENTED = set(re.findall(r"^::: (\S+)\.(\w+)$", PAGES, re.MULTILINE))
+DOCUMENTED = set(re.findall(r"^## `(\S+)\.(\w+)`", PAGES, re.MULTILINE))
 WITHOUT_HEADING = {
     *("Kind", "Letter", "Move", "emptied", "left"),  # released names
     *("Action", "ArgsMatcher", "Authorize", "ProgressCallback", "Role"),  # types in signatures
