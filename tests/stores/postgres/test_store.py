@@ -20,6 +20,8 @@ from rota.stores.base import Store
 from rota.stores.postgres import health, ranges
 from rota.stores.postgres.pool import PlanMode
 from rota.testing.contract.channel_helpers import notified
+from rota.testing.contract.helpers import NOW
+from rota.testing.limit_cases import DeclaredLimits
 from support.postgres_helpers import connection_of, database_of, job, worker
 from support.postgres_servers import PostgresServer
 from support.workers import eventually
@@ -56,6 +58,17 @@ def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store, monkeypatch:
     store.queues()  # includes the periodic check for an old snapshot
     assert round_trips(store, lambda: store.insert([job() for _ in range(50)])) == 1
     assert round_trips(store, lambda: store.claim(ClaimRequest(me, ("q",), 10))) == 1
+
+
+def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 3600)
+    monkeypatch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
+    request, limits = ClaimRequest(worker(store), ("q",), 8, 8, starts=8), DeclaredLimits({job().task: {"rate": "1/s"}})
+    store.insert([job(), held := job(), job()], NOW)
+    assert store.admit(request, limits, NOW).held == 2
+    claimed = []
+    assert round_trips(store, lambda: claimed.extend(store.admit(request, limits, NOW + SECOND).claimed)) == 6
+    assert [each.id for each in claimed] == [held.id]
 
 
 def test_even_the_smallest_jobs_are_claimed_within_their_pages(store: Store) -> None:

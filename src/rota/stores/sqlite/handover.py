@@ -14,7 +14,7 @@ from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency, read_size
 from rota.stores.base.dialect import Params, Row
 from rota.stores.sql.database import Run
-from rota.stores.sql.limits.usage import LockedPartitions, count_usage, partitions_json
+from rota.stores.sql.limits.usage import LockedPartitions, count_usage_call, parse_usage, partitions_json
 from rota.stores.sql.rows import as_json, insert_permits_call
 from rota.stores.sqlite.claims import MAX_INLINE
 
@@ -37,7 +37,7 @@ def run_handover(run: Run, params: Params) -> list[Row]:
     declared = _decode(cast(str, params["partitions"]))
     tasks_by_limit = {name: tasks for name, _, _, tasks in declared}
     sizes = {name: size for name, _, size, _ in declared} | _overridden_sizes(run)
-    locked = count_usage(freed, cast(Micros | None, params["now"]), lambda calls: [run(*call) for call in calls])
+    locked = parse_usage(run(*count_usage_call(freed, cast(Micros | None, params["now"]))))
     free_permits = _free_permits(locked, sizes)
 
     # The held jobs compete with the queued jobs, and with the held jobs of other partitions that are due for a recheck.

@@ -42,14 +42,13 @@ from rota.stores.sql.limits.usage import (
     AdmissionContext,
     LockedPartitions,
     PartitionUpdate,
-    count_usage,
+    count_usage_call,
     lock_partitions,
+    parse_usage,
     partitions_json,
 )
 from rota.stores.sql.rows import as_json, has_queued_call
 
-_PARTITION_BATCH = 100
-"""Maximum number of partitions that one transaction rechecks."""
 _RELEASE_BATCH = 200
 """Maximum number of held jobs that one transaction releases, per partition and queue."""
 
@@ -87,14 +86,15 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
     more = True  # whether more jobs may be waiting than this call has examined
     next_in = None
     starts = None
+    release = partial(release_held_jobs, context, multipliers)
     for _ in range(MAX_STEPS):
         may_release = rechecks < MAX_RECHECKS
-        step = database.fast_transaction(partial(claim, context, len(claims), limited, may_release))
-        # The step claimed nothing, because partitions must release their held jobs first. Then the claim is tried again.
+        step = database.fast_transaction(partial(claim, context, len(claims), limited, release if may_release else None))
+        # The step claimed nothing, because partitions had to release their held jobs first. Then the claim is tried again.
         if step.due:
             rechecks += 1
             next_in = 0
-            released_to_other_queues |= database.fast_transaction(partial(release_held_jobs, context, multipliers))
+            released_to_other_queues |= step.other_queues
             continue
         claims += step.claimed
         advance(request.rotation, step.claimed)
@@ -154,19 +154,17 @@ def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Mic
     return min(starts_until(rate, usage, now, until), most)
 
 
-def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition, int], send: Send, commit: Send) -> bool:
-    """Requeue as many held jobs as each due partition may have capacity for.
+def release_held_jobs(
+    context: AdmissionContext, multipliers: Mapping[Partition, int], due: Sequence[Partition], send: Send, commit: Send
+) -> bool:
+    """Requeue as many held jobs as each of these locked partitions may have capacity for.
 
     Returns whether any released job is in a queue that this request does not claim from. If this worker knows a job's task but
     not the limit that holds the job, the limit no longer applies and the job is released.
     """
     request = context.request
-    params = {"names": context.names, "worker": request.worker, "limit": _PARTITION_BATCH, "now": context.now}
-    due, overrides = send([("due_partitions", params), ("overrides", {})])
-    if not due:
-        return False
-    sizes = context.sizes(overrides)
-    locked = count_usage([Partition(*row) for row in due], context.now, send)
+    overrides, usage = send([("overrides", {}), count_usage_call(due, context.now)])
+    sizes, locked = context.sizes(overrides), parse_usage(usage)
     by_count, unknown, updates = _plan_release(request, locked, sizes, multipliers)
 
     rotation = request.rotation if request.rotation is not None and request.rotation.by_key else None
@@ -178,10 +176,11 @@ def release_held_jobs(context: AdmissionContext, multipliers: Mapping[Partition,
         releases.append(_release_call(unknown, _RELEASE_BATCH, request.worker))
     calls: list[Call] = [*releases, ("update_partitions", {"partitions": as_json(updates)})]
     calls += [("delete_permits", {"permit_ids": permit_ids}) for permit_ids in locked.stale_permits]
-    results = send(calls)
+    may_release_more = by_count and rotation is None and request.skip_tasks
+    results = send(calls) if may_release_more else commit(calls)
     jobs = [job for result in results[: len(releases)] for job in result]
     # If jobs of tasks that this worker skips were released, also release the jobs behind them.
-    if by_count and rotation is None and request.skip_tasks:
+    if may_release_more:
         for skip in _further_skips(context, {task for _, task in jobs}, send):
             more = send([_release_call(partitions, count, skip=skip) for count, partitions in by_count.items()])
             jobs += [job for result in more for job in result]

@@ -10,7 +10,7 @@ marked for another recheck, because other jobs may be held behind that job.
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 
 from msgspec import Struct
 
@@ -31,6 +31,9 @@ from rota.stores.sql.rows import as_json, insert_permits_call
 _RATE_RETENTION: Micros = 3_600 * SECOND
 """How long a rate limit's last start is kept beyond its interval, in case the rate is lowered."""
 
+Release = Callable[[Sequence[Partition], Send, Send], bool]
+"""Rechecks these locked partitions with a transaction's `send` and `commit`, and returns `ClaimStep.other_queues`."""
+
 
 class ClaimStep(Struct, frozen=True):
     """The result of one claiming transaction."""
@@ -46,7 +49,9 @@ class ClaimStep(Struct, frozen=True):
     exhausted: bool = False
     """Whether there is nothing more to claim."""
     due: bool = False
-    """Whether partitions must be rechecked first. If so, the transaction did nothing."""
+    """Whether partitions had to be rechecked first. If so, the transaction claimed nothing."""
+    other_queues: bool = False
+    """Whether that recheck released a job in a queue that the request does not claim from."""
     skipped: Sequence[Partition] = ()
     """Partitions that released jobs which then did not start there, so they may still have capacity."""
     next_in: Micros | None = None
@@ -56,12 +61,12 @@ class ClaimStep(Struct, frozen=True):
 
 
 def claim(
-    context: AdmissionContext, claimed_so_far: int, limited: bool, may_release: bool, send: Send, commit: Send
+    context: AdmissionContext, claimed_so_far: int, limited: bool, release: Release | None, send: Send, commit: Send
 ) -> ClaimStep:
     """Claim more jobs, after earlier transactions have claimed `claimed_so_far`.
 
-    `limited` is whether any limit has applied so far. If `may_release` is true and a partition is due for a recheck, nothing is
-    claimed and the result has `due`.
+    `limited` is whether any limit has applied so far. If `release` is given and a partition is due for a recheck, the
+    transaction rechecks it instead, and the result has `due`.
 
     The first batch of candidates is expected to fill the free slots. Later batches are larger if a job was held, or if no job
     has limits and so the jobs can be prefetched.
@@ -79,15 +84,21 @@ def claim(
     # `first_batch` returns 0 if no slot is left. The claim then looks for up to `left` jobs to prefetch.
     batch_size = CANDIDATE_BATCH if limited and slots else (first_batch(slots, starts, request.held_per_job) or left)
 
-    # Read the candidates.
-    calls: list[Call] = [("worker_exists", {"worker": request.worker}), context.any_partition_due]
+    # Read the candidates. The same round trip locks the due partitions, except those that another worker has locked.
+    calls: list[Call] = [("worker_exists", {"worker": request.worker})]
+    if release is not None:
+        calls += [context.any_partition_due, context.lock_due_partitions]
     if batch_size > 0 and request.queues:
         calls += oldest_calls(context, batch_size)
-    registered, due_rows, *found = send(calls)
+    registered, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)
-    if due_rows and may_release:
-        return ClaimStep(due=True)
+    if release is not None:
+        any_due, due_rows, *found = found
+        if due_rows:
+            return ClaimStep(due=True, other_queues=release([Partition(*row) for row in due_rows], send, commit))
+        if any_due:
+            return ClaimStep(due=True)
     # `last_held_by` maps each released job to the partition that released it. `all_seen` is true if no other job is queued.
     jobs, last_held_by, all_seen = choose_candidates(context, found, batch_size, send)
     if not jobs:

@@ -30,6 +30,9 @@ RECHECK_INTERVAL: Micros = 60 * SECOND
 _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
 """The time between rechecks of a partition in which an adopted job runs. That job's worker does not report when it ends."""
 
+_PARTITION_BATCH = 100
+"""Maximum number of partitions that one transaction rechecks."""
+
 _key_size = lru_cache(256)(read_size)
 """Parses the size of a key. It is cached, because many keys share a few sizes."""
 
@@ -52,6 +55,15 @@ class AdmissionContext(Struct, frozen=True):
     @property
     def any_partition_due(self) -> Call:
         return "any_partition_due", {"names": self.names, "worker": self.request.worker, "now": self.now}
+
+    @property
+    def lock_due_partitions(self) -> Call:
+        return "due_partitions", {
+            "names": self.names,
+            "worker": self.request.worker,
+            "limit": _PARTITION_BATCH,
+            "now": self.now,
+        }
 
     @property
     def next_available(self) -> Call:
@@ -133,10 +145,9 @@ def lock_partitions(
     return sizes, locked
 
 
-def count_usage(partitions: Iterable[Partition], now: Micros | None, send: Send) -> LockedPartitions:
-    """Return the exact usage of partitions that are already locked."""
-    [found] = send([usage_call(dict.fromkeys(partitions, _ALWAYS_COUNT), now)])
-    return parse_usage(found)
+def count_usage_call(partitions: Iterable[Partition], now: Micros | None) -> Call:
+    """Return the query that reads the exact usage of partitions that are already locked."""
+    return usage_call(dict.fromkeys(partitions, _ALWAYS_COUNT), now)
 
 
 def usage_call(thresholds: Mapping[Partition, int], now: Micros | None) -> Call:
