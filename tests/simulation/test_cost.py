@@ -26,7 +26,7 @@ from simulation.network import Link, Weather
 from simulation.world import RemoteApp
 
 SOURCE = str(Path(rota.__file__).parent)
-INSTRUCTIONS = {"backlog": 1_175, "alone": 17_450}
+INSTRUCTIONS = {"backlog": 1_175, "alone": 17_500}
 """Rota's own bytecode instructions for each job, on Python 3.11. Lower them when they fall."""
 
 

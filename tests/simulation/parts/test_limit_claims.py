@@ -14,6 +14,7 @@ from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limits.claims import LimitClaims
 from rota.worker.dispatch.limits.pacer import Pacer
 from rota.worker.dispatch.limits.prefetch import PrefetchCheck
+from rota.worker.dispatch.poller import Expected
 
 PERMIT = (("concurrency of task", ""),)
 CHANNEL = SimpleNamespace(hands_over=True)
@@ -93,6 +94,21 @@ def test_the_slot_of_an_ended_job_is_kept_for_the_successor_to_its_permit(parts)
     worker.slots.next()
     Claims(worker).exchange(CHANNEL, worker.id)
     assert [args[0].slots for args in worker.called("admit")] == [2]
+
+
+def test_a_worker_that_may_claim_no_more_gives_the_kept_slot_to_a_waiting_job(parts):
+    worker = parts(rate="20/s")
+    claims = Claims(worker)
+    worker.task.enqueue()
+    claims.exchange(CHANNEL, worker.id)
+    worker.sleep(0.01)
+    [paced], [prefetched] = worker.started, worker.hold()
+    worker.poller.expected, worker.hooks.backlogged = Expected.HELD_JOB, True
+    claims.exchange(CHANNEL, worker.id)
+    worker.slots.end(paced, SUCCEEDED)
+    assert worker.slots.next() is None
+    claims.exchange(CHANNEL, worker.id)
+    assert worker.started == [paced, prefetched]
 
 
 def test_a_job_that_outlives_a_forced_stop_is_not_released(parts):

@@ -139,3 +139,23 @@ def test_a_failure_without_a_cooldown_releases_no_other_job_of_its_limit(parts):
     failing, waiting = attempts = [Attempt(each.job, worker.task, worker.id, (("api", ""),)) for each in worker.claim(2)]
     worker.slots.add(attempts)
     assert (worker.slots.end(failing, Failed(Failure("OSError", "no"))), worker.slots.next()) == (True, waiting)
+
+
+def test_a_kept_slot_goes_to_an_earlier_plain_job_but_not_to_a_later_one(parts):
+    worker = parts(slots=2)
+    earlier, limited, later = worker.claim(3)
+    worker.slots.keep([limited.job] * 2, for_successors=False)
+    assert worker.slots.add([earlier, later]) == [earlier]
+    worker.slots.keep([], for_successors=False)
+    assert worker.started == [later]
+
+
+def test_a_successor_takes_its_place_in_claim_order_among_the_waiting_jobs(parts):
+    worker = parts()
+    ended, earlier, successor, later = worker.claim(4)
+    worker.slots.keep([ended.job], for_successors=True)
+    assert worker.slots.add([earlier, later]) == []
+    successor = Attempt(successor.job, worker.task, worker.id, (("limit", ""),))
+    assert worker.slots.add([successor]) == []
+    worker.slots.keep([], for_successors=True)
+    assert (worker.started, worker.slots.take_waiting()) == ([earlier], [successor, later])

@@ -63,12 +63,12 @@ def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store, monkeypatch:
 def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 3600)
     monkeypatch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
-    request, limits = ClaimRequest(worker(store), ("q",), 8, 8, starts=8), DeclaredLimits({job().task: {"rate": "1/s"}})
-    store.insert([job(), held := job(), job()], NOW)
+    request, limits = ClaimRequest(worker(store), ("q",), 8, 8, starts=8), DeclaredLimits({"t": {"rate": "1/s"}})
+    store.insert(jobs := [NewJob(new_id(), "t", "q", "[[],{}]") for _ in range(3)], NOW)
     assert store.admit(request, limits, NOW).held == 2
     claimed = []
     assert round_trips(store, lambda: claimed.extend(store.admit(request, limits, NOW + SECOND).claimed)) == 6
-    assert [each.id for each in claimed] == [held.id]
+    assert [each.id for each in claimed] == [jobs[1].id]
 
 
 def test_even_the_smallest_jobs_are_claimed_within_their_pages(store: Store) -> None:

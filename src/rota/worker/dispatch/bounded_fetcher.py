@@ -83,7 +83,9 @@ class BoundedFetcher(Fetcher):
     def max_starts(self, request: ClaimRequest) -> int:
         return max(1, min(super().max_starts(request), self._largest(request.queues, self._free_by_queue())))
 
-    def begin(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[EndedAttempt]:
+    def begin(
+        self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits], is_handover: bool = False
+    ) -> list[EndedAttempt]:
         """Also release what exceeds a bound: a store may deliver a job while a claim is under way."""
         if not claimed:
             return []
@@ -99,7 +101,7 @@ class BoundedFetcher(Fetcher):
                 free[job.queue] -= 1
         if surplus:
             self._poller.rescan()
-        return super().begin(fitting, worker, permits) + surplus
+        return super().begin(fitting, worker, permits, is_handover) + surplus
 
     def attempts(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[Attempt]:
         attempts = super().attempts(claimed, worker, permits)

@@ -1,0 +1,150 @@
+"""A limit reaches its share beside plain jobs, and so do they, with the store a few milliseconds away."""
+
+from __future__ import annotations
+
+import random
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from rota import Rota
+from rota.worker import Worker
+from simulation.kernel import Kernel
+from simulation.network import Link, Weather
+from simulation.world import RemoteApp
+
+SLOTS = 8
+ADMIT_ROUND_TRIPS = 6
+"""What a claim of held jobs takes on Postgres. At one round trip, any worker would reach its limit."""
+
+
+class Fleet:
+    """Workers with the tasks `limited` and `plain`. A job notes its start under a label, and sleeps."""
+
+    def __init__(self, kernel: Kernel, producer: Rota, limit: dict[str, Any]) -> None:
+        self.kernel, self.producer, self.limit = kernel, producer, limit
+        self.starts: list[tuple[float, str]] = []
+        self.workers: list[Worker] = []
+        self._random = random.Random(0)
+        for name in ("limited", "plain"):
+            producer.task(lambda label, seconds: None, name=name)
+
+    def enqueue(self, task: str, jobs: int, seconds: float, label: str = "", **options: Any) -> None:
+        calls = [(label or task, seconds * self._random.uniform(0.5, 1.5)) for _ in range(jobs)]
+        self.producer.tasks[task].using(**options).enqueue_many(calls)
+        self.kernel.sleep(0.001)
+
+    def start(self, round_trip: float = 0.003, **options: Any) -> None:
+        def admit_as_on_postgres(call: str, message: str) -> float:
+            if call != "admit":
+                return 0.0
+            return round_trip * (ADMIT_ROUND_TRIPS - 2 if message == "requests" else 1)  # the last one commits
+
+        link = Link(self.kernel, "w", self.producer.store, 60, lambda _link, _name, call, args: call(*args), Counter())
+        link.weather, link.ahead = Weather(round_trip / 2), 2
+        link.inject(admit_as_on_postgres)
+        app = RemoteApp("memory://", history=False)
+        app.link = link
+        app.task(name="limited", **self.limit)(self._run)
+        app.task(name="plain")(self._run)
+        self.workers.append(Worker(app, lease=60, poll=1, **{"concurrency": SLOTS, **options}))
+        self.kernel.spawn(link.process, self.workers[-1].start)
+
+    def starts_per_second(self, seconds: float) -> Counter[str]:
+        """Return the rate of starts by label, after the workers have warmed up."""
+        self.kernel.sleep(0.5)
+        before = len(self.starts)
+        self.kernel.sleep(seconds)
+        return Counter({label: count / seconds for label, count in Counter(each for _, each in self.starts[before:]).items()})
+
+    def _run(self, label: str, seconds: float) -> None:
+        self.starts.append((self.kernel.now, label))
+        self.kernel.sleep(seconds)
+
+
+def simulate(limit: dict[str, Any], scenario: Callable[[Fleet], object]) -> None:
+    kernel = Kernel(0)
+    with Rota("memory://", history=False) as producer, kernel.installed():
+        kernel.run(lambda: scenario(Fleet(kernel, producer, limit)))
+
+
+@pytest.mark.parametrize("workers", [1, pytest.param(3, marks=pytest.mark.slow)])
+@pytest.mark.parametrize(
+    ("limit", "per_second", "job_seconds", "round_trip", "share"),
+    [
+        ({"concurrency": 2}, 40, 0.05, 0.003, 0.85),
+        ({"rate": "10/s"}, 10, 0.05, 0.006, 0.9),
+        ({"rate": "10/s"}, 10, 0.3, 0.003, 0.83),
+    ],
+    ids=["concurrency", "rate", "rate with slow jobs"],
+)
+def test_a_limit_and_the_plain_jobs_beside_it_reach_their_shares(
+    limit: dict[str, Any], per_second: int, job_seconds: float, round_trip: float, share: float, workers: int
+) -> None:
+    def scenario(fleet: Fleet) -> None:
+        capacity, seconds = SLOTS * workers / job_seconds, 40 * job_seconds
+        fleet.enqueue("limited", round(per_second * (seconds + 1)), job_seconds)
+        fleet.enqueue("plain", round(capacity * (seconds + 1)), job_seconds)
+        for _ in range(workers):
+            fleet.start(round_trip)
+        found = fleet.starts_per_second(seconds)
+        assert found["limited"] >= share * per_second, found
+        assert found["plain"] >= 0.88 * (capacity - found["limited"]), found
+
+    simulate(limit, scenario)
+
+
+def test_quick_jobs_under_a_limit_do_not_make_a_worker_prefetch_too_many_slow_ones() -> None:
+    def scenario(fleet: Fleet) -> None:
+        fleet.enqueue("limited", 600, 0.002)
+        fleet.enqueue("plain", 300, 0.05)
+        fleet.start()
+        assert fleet.starts_per_second(1)["limited"] > 180
+
+    simulate({"concurrency": 2}, scenario)
+
+
+@pytest.mark.parametrize("limit", [{"concurrency": 2}, {"rate": "10/s"}], ids=["concurrency", "rate"])
+def test_urgent_plain_jobs_go_before_held_jobs(limit: dict[str, Any]) -> None:
+    def scenario(fleet: Fleet) -> None:
+        fleet.enqueue("limited", 100, 0.05)
+        fleet.enqueue("plain", 300, 0.05)
+        fleet.start(0.006)
+        fleet.kernel.sleep(0.5)
+        fleet.enqueue("plain", 100, 0.05, "urgent", priority=1)
+        fleet.kernel.sleep(1.2)
+        labels = [label for _, label in fleet.starts]
+        first, last = labels.index("urgent"), len(labels) - 1 - labels[::-1].index("urgent")
+        assert labels.count("urgent") == 100
+        assert "limited" not in labels[first + SLOTS : last]
+        assert "limited" in labels[last:]
+
+    simulate(limit, scenario)
+
+
+def test_a_successor_does_not_wait_behind_long_plain_jobs() -> None:
+    def scenario(fleet: Fleet) -> None:
+        fleet.enqueue("limited", 100, 0.05)
+        fleet.enqueue("plain", 100, 0.01)  # these make the worker prefetch
+        fleet.enqueue("plain", 12, 5)
+        fleet.start()
+        assert fleet.starts_per_second(2)["limited"] >= 0.8 * 20
+
+    simulate({"concurrency": 1}, scenario)
+
+
+def test_a_shutdown_releases_the_jobs_that_wait_behind_a_kept_slot() -> None:
+    def scenario(fleet: Fleet) -> None:
+        fleet.enqueue("limited", 100, 0.05)
+        fleet.enqueue("plain", 300, 0.05)
+        fleet.start(0.02)
+        fleet.kernel.sleep(0.7)
+        stopped_at = fleet.kernel.now
+        fleet.workers[0].request_stop(5)
+        fleet.kernel.sleep(0.3)
+        assert not fleet.producer.jobs(status="running")
+        assert fleet.starts[-1][0] < stopped_at + 0.03
+
+    simulate({"concurrency": 2}, scenario)
