@@ -663,3 +663,25 @@ app._packages.pending += (lambda: tenants.instrument(confine=True) or True,)
 with schema_context("bolt"), raises(JobNotFound, "no job"):
     async_to_sync(app.asignal)(job.id, "go")
 """)
+
+
+def test_a_tenants_model_that_is_registered_as_a_type_is_named(run: Callable[[str], str]) -> None:
+    run("""
+from django.contrib.contenttypes.models import ContentType
+from django.core import checks
+from bakery.models import Loaf
+from rota import register_type
+
+def register(model):
+    register_type(model, encode=lambda row: row.pk, decode=lambda pk: model.objects.get(pk=pk))
+    app.clock = None
+    with app.beside():
+        note.enqueue("started").wait(60)
+    return [each.msg for each in checks.run_checks(tags=["rota"]) if each.id == "rota.W006"]
+
+assert register(ContentType) == []
+assert "public schema" not in log.getvalue()
+[warning] = register(Loaf)
+assert "bakery.Loaf" in warning and "public schema" in warning
+assert warning in log.getvalue()
+""")

@@ -21,6 +21,7 @@ from rota.django.database import database_url, why_no_store
 from rota.django.discovery import add_schedule, configured_task, import_listed, import_mailer, import_task, mailer_paths
 from rota.django.execution import Executor
 from rota.django.task_class import declared_options
+from rota.django.tenant_types import check_registered_types
 from rota.django.tenants import is_instrumented
 from rota.errors import ConfigError, DriverMissing
 from rota.rules.queues.choice import slots_by_queue
@@ -45,6 +46,7 @@ def check_backends(**_: Any) -> list[Any]:
         messages += check_pools(concurrency) if isinstance(concurrency, int) else []
         messages += _check_sqlite(config)
         messages += _check_tenants(config)
+        messages += check_registered_types()  # after `_check_tenants` has imported the task modules
     return [message for index, message in enumerate(messages) if message not in messages[:index]]
 
 
