@@ -94,7 +94,9 @@ def test_errors_do_not_count_while_the_key_polls(site: Site, outcome: str) -> No
     site.run("error", 3)
     site.run(outcome)
     assert site.has_outage()
-    site.run(outcome, gap=301)
+    site.run(outcome, gap=840)  # a job may poll this long and then fail again
+    assert site.has_outage()
+    site.run(outcome, gap=61)
     assert not site.has_outage()
     site.rebuild.enqueue("shop", "error")
     assert not site.has_outage()
@@ -114,7 +116,7 @@ def test_the_outage_ends_once_a_successor_saves_a_step_and_sleeps(site: Site) ->
     site.rebuild = remind
     site.run("error", 3)
     site.run("success")
-    site.clock.forward(301)
+    site.clock.forward(901)
     assert not site.has_outage()
 
 

@@ -348,7 +348,7 @@ def find_outages(
     if len(cancelled) >= MAX_EXAMINED:
         listed_since = cancelled[-1].finished_at or 0
         pushed_out = hidden_cancellations(store, history_by_span[RECENT], totals, listed_since)
-    chains = failing_chains(store, [*cancelled, *pushed_out], listed_since=listed_since, quiet_since=now - _ONGOING)
+    chains = failing_chains(store, [*cancelled, *pushed_out], listed_since=listed_since, quiet_since=now - RECENT)
     has_symptoms = (
         retrying
         or chains
