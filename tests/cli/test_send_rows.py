@@ -271,14 +271,14 @@ def test_a_column_that_its_rows_do_not_settle_is_refused(app: Rota, rows: str, o
 
 def test_one_value_does_not_settle_a_column_even_if_it_is_repeated(app: Rota) -> None:
     errors = send(app, "due,tax\n01/02/2027,1.250\n" + '13/02/2027,"2,5"\n' * 2, "bill", status=1).stderr
-    assert re.search(r"'13/02/2027' in line 3 has the day first, .* --date-format", errors)
-    assert re.search(r"'2,5' in line 3 has a decimal comma, .* --decimal-mark", errors)
+    assert re.search(r"'13/02/2027' in line 3 can only be read with the day first, .* pass --date-format dmy", errors)
+    assert re.search(r"'2,5' in line 3 can only be read with a decimal comma, .* pass --decimal-mark comma", errors)
     assert app.jobs() == []
 
 
 def test_the_rows_that_disagree_are_named(app: Rota) -> None:
     errors = send(app, "due\n03/02/2027\n15/01/2027\n03/28/2027\n", "bill", status=1).stderr
-    assert "'15/01/2027' in line 3 has the day first, but '03/28/2027' in line 4 has the month first" in errors
+    assert re.search("'15/01/2027' in line 3 .* the day first, but '03/28/2027' in line 4 .* the month first", errors)
 
 
 def test_a_file_that_needs_no_convention_gets_none(app: Rota) -> None:

@@ -164,6 +164,8 @@ def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) ->
 def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
     client, form = client_of(shop.app), {"name": "api", "key": "acme"}
+    idle = text(client.get("/limits?name=api"))
+    assert ("api 60/m per key" in idle, "Each key" in idle, "All jobs" in idle) == (True, True, False)
     assert "api 60/m per key" in (page := text(post(client, "/limits/override", form | {"size": "600/m"})))
     assert '"acme" Own size 600/m' in page
     assert post(client, "/limits/override", form | {"size": "5"}).status_code == 400

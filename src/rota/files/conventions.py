@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections import defaultdict
 from dataclasses import dataclass, field
 
+from msgspec.structs import replace
+
 from rota.codec.cells.numbers import decimal_marks
 from rota.codec.cells.times import date_orders
 from rota.codec.values import brief
@@ -60,14 +62,15 @@ def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention
         if not evidence.ambiguous:
             continue
         if len(evidence.proofs) > 1:
-            both = ", but ".join(f"{proof} has {MEANINGS[value]}" for value, proof in evidence.proofs.items())
+            both = ", but ".join(f"{proof} can only be read with {MEANINGS[value]}" for value, proof in evidence.proofs.items())
             doubts.append(f"the rows of column {brief(column)} disagree: {both}")
         elif evidence.ambiguous <= evidence.proven:
             conventions.append(Convention(column, option, *evidence.proofs.popitem()))
         elif evidence.ambiguous <= evidence.first.keys():
             value, proof = evidence.proofs.popitem()
+            declaration = replace(ReadOptions(), **{option: value}).for_values
             doubts.append(
-                f"in column {brief(column)}, {proof} has {MEANINGS[value]}, but one value does not settle a column: "
-                f"correct it, or pass --{option.replace('_', '-')}"
+                f"in column {brief(column)}, {proof} can only be read with {MEANINGS[value]}, but one value does not settle a "
+                f"column: if the whole file is written that way, pass {declaration}"
             )
     return tuple(conventions), doubts

@@ -252,3 +252,18 @@ def test_the_results_and_notices_of_celery_tasks_are_stored(app: Rota, server: R
     assert {key for key, _, keep in values.dump() if keep} == {"result", "lock"}
     leave_notice(app.store, "default", "task", [])
     assert len(notices(app.store)[1]) == 1
+
+
+def test_a_step_that_is_refused_at_the_ceiling_says_to_raise_maxmemory(
+    app: Rota, server: RedisServer, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.execution.steps.run._SAVE_SECONDS", 0)
+
+    @app.task(max_attempts=1)
+    def flow() -> None:
+        current_job().step("mail", fill, server, 1.55)
+
+    job = flow.enqueue()
+    app.drain()
+    server.set(maxmemory=0)
+    assert "raise maxmemory. Purging finished jobs may not help" in app.get(job.id).reason

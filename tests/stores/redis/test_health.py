@@ -6,11 +6,14 @@ from collections.abc import Iterator
 from contextlib import closing
 
 import pytest
+from click.testing import CliRunner
 
 from rota import Rota
+from rota.cli.group import rota
 from rota.errors import StoreUnavailable
 from rota.stores import open_store
 from rota.stores.base import Store
+from rota.stores.redis import health
 from support.redis_servers import RedisServer, serving
 
 
@@ -76,6 +79,19 @@ def test_a_server_that_keeps_its_settings_to_itself_is_not_suspected(server: Red
     finally:
         server.set(appendonly="yes")
     assert "last snapshot" in warning
+
+
+def test_check_says_that_a_hidden_eviction_policy_is_unknown(server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
+    def check() -> tuple[int, bool]:
+        result = CliRunner().invoke(rota, ["check", "--url", server.url()])
+        return result.exit_code, "eviction policy is unknown" in result.output
+
+    with Rota(server.url()) as app:
+        app.send("report").cancel()
+    assert check() == (0, False)
+    read = health._info
+    monkeypatch.setattr(health, "_info", lambda client: {k: v for k, v in read(client).items() if "maxmemory" not in k})
+    assert check() == (0, True)
 
 
 def test_facts_have_the_server_version_and_memory_use(store: Store) -> None:

@@ -197,6 +197,9 @@ def _print_report(report: _Report, store: str = "") -> None:
             _print_line(f"{store}paused", "yellow", f"{text} ({plural(queue.jobs)})")
     for task in report.paused_tasks:
         _print_line(f"{store}paused", "yellow", f"task {task!r} is paused")
+    if report.facts.get("eviction_policy") == "unknown":
+        text = "the eviction policy is unknown, because the server hides it: check with your provider that it is noeviction"
+        _print_line(f"{store}note", "yellow", text)
     if report.primary is not None:
         _print_line(f"{store}primary", "green", report.primary)
 

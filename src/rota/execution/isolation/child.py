@@ -18,6 +18,7 @@ import threading
 import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
@@ -282,6 +283,7 @@ class Child:
         with child_end:
             process: BaseProcess | ForkedProcess | None = self._fork(child_end, start_method, preload, self.index)
             if process is None:
+                _require_working_directory()
                 process = context.Process(
                     None, serve, "rota-isolated", (child_end, start_method, preload, self.index), daemon=True
                 )
@@ -507,3 +509,12 @@ def mirror(attempt: Attempt, kind: str, value: Any) -> None:
                 keep_context(attempt)
         case "raised":
             keep_remote_error(attempt, value)
+
+
+def _require_working_directory() -> None:
+    """Raise the error that spawning a process would, with its cause."""
+    try:
+        Path.cwd()
+    except FileNotFoundError:
+        message = "the worker's working directory was deleted, so no isolated process can start: restart the worker"
+        raise FileNotFoundError(errno.ENOENT, message) from None

@@ -345,7 +345,7 @@ class Run:
                     # If the store is unavailable for good, the run fails at once.
                     patience = -math.inf if error.for_good else _SAVE_SECONDS
                 if monotonic() >= min(readable_since + patience, began + _OUTAGE_SECONDS):
-                    self.fail(error)
+                    self.fail(_with_remedy(error))
             time.sleep(wait)
             wait = min(wait * 2, 1.0)
         if not is_accepted:
@@ -489,3 +489,15 @@ class _Patient:
                 time.sleep(0.5)
 
         return call
+
+
+def _with_remedy(error: StoreError) -> StoreError:
+    """Return the error that ends a run whose write was refused. A full store's usual remedy, a purge, may not help a run."""
+    if not (isinstance(error, StoreUnavailable) and error._out_of_memory):
+        return error
+    refused = StoreUnavailable(
+        "Redis is out of memory and refused this job's step, so the next attempt repeats it: raise maxmemory. Purging finished "
+        "jobs may not help, because the steps of unfinished jobs can fill the memory"
+    )
+    refused.__cause__ = error
+    return refused

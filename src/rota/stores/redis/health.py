@@ -31,6 +31,8 @@ def report(client: Client) -> StoreHealth:
         "most_memory_bytes": int(info.get("maxmemory", 0)),
         "layout": migrate.NEEDS,  # the first layout version; later versions only add to it, without a migration
     }
+    if "maxmemory_policy" not in info:  # some hosted servers leave it out
+        facts["eviction_policy"] = "unknown"
     if (cluster := client.connections.cluster) is not None:
         facts.update(client.connections.call(cluster.facts))
     now = int(time[0]) * 1_000_000 + int(time[1])
