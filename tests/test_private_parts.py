@@ -78,5 +78,5 @@ def test_the_running_loop_is_found_without_the_private_function(monkeypatch: pyt
 
 
 @pytest.mark.parametrize("name", ["LiteralString", "NotRequired", "ReadOnly", "Required", "TypeGuard", "TypeIs", "Unpack"])
-def test_a_special_form_is_told_from_a_class_of_its_name(name: str) -> None:
+def test_a_special_form_is_distinguished_from_a_class_of_its_name(name: str) -> None:
     assert (form_name(getattr(typing_extensions, name)), form_name(type(name, (), {}))) == (name, "")

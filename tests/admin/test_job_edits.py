@@ -85,7 +85,7 @@ def test_an_unknown_job_cannot_be_edited(app: Rota) -> None:
     ],
     ids=lambda each: each if isinstance(each, str) else "-",
 )
-def test_what_no_job_can_be_is_refused(app: Rota, fields: dict[str, Any], said: str) -> None:
+def test_an_edit_with_invalid_fields_is_refused(app: Rota, fields: dict[str, Any], said: str) -> None:
     job = app.send("t")
     for edit in (lambda: job.edit(**fields), lambda: app.edit_all(where(), **fields)):
         with pytest.raises(ConfigError, match=said):
@@ -134,7 +134,7 @@ def test_a_change_that_was_interrupted_goes_on_where_it_was(app: Rota) -> None:
     assert {job.row.priority for job in app.jobs(limit=3 * BATCH_SIZE)} == {1}
 
 
-def test_what_is_enqueued_after_a_change_began_stays_as_it_is(app: Rota) -> None:
+def test_a_bulk_change_skips_jobs_enqueued_after_it_began(app: Rota) -> None:
     app.named("t").enqueue_many(() for _ in range(BATCH_SIZE + 1))
     late = NewJob("00000000-0000-7000-8000-000000000001", "t", "default", "[[],{}]")
     new = []

@@ -73,7 +73,7 @@ def test_an_exact_term_is_exact(memory, term):
 
 
 @pytest.mark.all_stores
-def test_newer_failures_hide_no_task_and_a_short_count_says_so(app, monkeypatch):
+def test_newer_failures_hide_no_task_and_a_capped_count_is_marked(app, monkeypatch):
     monkeypatch.setattr(failures, "MAX_FAILURES", 10)
     monkeypatch.setattr(failures, "_MIN_SHARE", 3)
     failing(app, "payroll", ["refused"] * 5)

@@ -83,7 +83,7 @@ def test_a_purge_may_name_other_ages(clocked: Rota, clock: Clock) -> None:
     assert clocked.purge(succeeded=None, cancelled=0) == {State.CANCELLED: 1}
 
 
-def test_what_would_be_purged_is_reported_and_stays(clocked: Rota, clock: Clock) -> None:
+def test_purgeable_counts_jobs_without_deleting_them(clocked: Rota, clock: Clock) -> None:
     finish_one_each(clocked)
     clock.forward(8 * DAY)
     assert clocked.purgeable() == asyncio.run(clocked.apurgeable()) == {State.SUCCEEDED: 1, State.CANCELLED: 1}

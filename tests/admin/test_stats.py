@@ -154,7 +154,7 @@ def test_workers_of_several_versions_are_reported_once_a_deploy_should_be_over(c
 
 
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
-def test_what_the_store_warns_of_is_reported(store_url: str) -> None:
+def test_check_reports_a_warning_of_the_store(store_url: str) -> None:
     with Rota(f"{store_url}&options=-c%20synchronous_commit%3Doff") as app:
         [problem] = app.check()
         assert problem.trouble is ProblemKind.STORE

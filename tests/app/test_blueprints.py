@@ -103,7 +103,7 @@ def test_the_latest_app_gets_the_enqueues_and_an_earlier_one_still_runs_its_jobs
     assert count.enqueue() in first.jobs()
 
 
-def test_what_a_job_enqueues_and_gathers_stays_in_its_app(new_app):
+def test_a_blueprints_job_enqueues_and_gathers_in_its_own_app(new_app):
     tasks, first, later = Blueprint(), new_app(), []
     double = tasks.task(name="double", keep_result=True)(lambda n: 2 * n)
 

@@ -170,7 +170,7 @@ def test_jobs_wait_in_the_outbox_while_redis_is_unavailable(tmp_path: Path, data
 
 
 @pytest.mark.full(unless="postgres")
-def test_what_redis_lost_is_handed_on_again_and_the_rest_left_alone(tmp_path: Path, database: str, redis_url: str) -> None:
+def test_the_outbox_forwards_again_only_the_jobs_that_redis_lost(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     lost, kept = shop.order("commit"), shop.order("commit")
     with Rota(database) as outbox, Rota(redis_url) as app:

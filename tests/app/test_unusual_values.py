@@ -36,7 +36,7 @@ ERRORS: list[BaseException] = [
 ]
 
 
-def test_whatever_an_error_reports_its_job_fails_and_the_others_run(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_an_error_with_unusual_text_fails_only_its_own_job(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     @app.task(name="hard", max_attempts=1)
     def hard(number: int) -> None:
         raise ERRORS[number]

@@ -117,7 +117,7 @@ def test_a_factory_is_called(place: Path) -> None:
         ("queue.py", "the name 'queue' is taken by"),
     ],
 )
-def test_what_is_not_found_is_reported_in_one_line(place: Path, spec: str, said: str) -> None:
+def test_an_app_that_is_not_found_is_reported_in_one_line(place: Path, spec: str, said: str) -> None:
     with pytest.raises(AppNotFound) as caught:
         find_app(spec, place)
     assert said.format(place=place) in caught.value.message

@@ -34,7 +34,7 @@ def test_a_bulk_change_is_one_record_that_only_its_jobs_show(shop, call):
     assert ([each["jobs"] for each in first["changes"] + second["changes"]], second["next"]) == ([1, 600], None)
 
 
-def test_what_changes_nothing_leaves_no_record_and_a_search_is_not_recorded(shop, call):
+def test_the_audit_log_omits_commands_that_change_nothing_and_search_terms(shop, call):
     call("jobs", "cancel", shop.greeted.id, status=1)
     call("jobs", "delete", "--status", "failed", "--dry-run")
     call("limits", "clear", "nothing")

@@ -170,7 +170,7 @@ def test_a_filter_names_what_waits_by_the_queue_that_it_is_on(shop: Shop, call: 
 @pytest.mark.parametrize(
     ("options", "status"), [([], 2), (["--delay", "1", "--run-at", "2100-01-01T00:00Z"], 1), (["--run-at", "soon"], 2)]
 )
-def test_what_no_job_can_be_edited_to_is_refused(shop: Shop, call: Call, options: list[str], status: int) -> None:
+def test_jobs_edit_refuses_missing_or_invalid_options(shop: Shop, call: Call, options: list[str], status: int) -> None:
     call("jobs", "edit", shop.waiting.id, *options, status=status)
 
 
@@ -219,7 +219,7 @@ def test_an_interrupted_change_reports_how_to_go_on(shop: Shop, call: Call, monk
 
 
 @pytest.mark.parametrize("filter", [("--status", "queued"), ("--key", "one", "--status", "queued"), ("--task", "shop.greet")])
-def test_what_goes_on_counts_and_asks_about_what_is_left_alone(shop: Shop, call: Call, filter: tuple[str, ...]) -> None:
+def test_a_bulk_change_with_before_counts_only_the_remaining_jobs(shop: Shop, call: Call, filter: tuple[str, ...]) -> None:
     shop.waiting.cancel()
     shop.later.cancel()
     jobs = [shop.greet.using(key="one", key_until="started").enqueue(str(number)) for number in range(1)]

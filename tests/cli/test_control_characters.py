@@ -103,12 +103,12 @@ def test_any_text_comes_back_from_json(text: str, capsys: pytest.CaptureFixture[
 
 
 @pytest.mark.parametrize("text", HIDDEN)
-def test_what_hides_is_shown(text: str) -> None:
+def test_invisible_characters_are_escaped(text: str) -> None:
     assert visible(f"a{text}b") == one_line(f"a{text}b") == f"a{text.encode('ascii', 'backslashreplace').decode()}b"
 
 
 @pytest.mark.parametrize("text", SEEN)
-def test_what_scripts_need_stays(text: str) -> None:
+def test_characters_that_writing_systems_need_are_not_escaped(text: str) -> None:
     assert visible(text) == one_line(text) == text
 
 

@@ -41,7 +41,7 @@ def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
 
 
 @pytest.mark.slow
-def test_what_to_do_next_begins_with_a_command_that_is_there(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_demos_next_steps_begin_with_a_command_that_exists(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("PATH", str(tmp_path))
     monkeypatch.setattr(sys, "argv", [".venv/bin/rota", "demo"])
     assert [step.split()[0] for step in next_steps(None)] == [".venv/bin/rota"] * 4

@@ -29,7 +29,7 @@ def test_a_span_is_read(text: str, span: float) -> None:
 
 
 @pytest.mark.parametrize("text", ["", "s", "-5", "1h30", "5x", "m5", "1e3", "nan", "inf", "½h", "5m,3s"])
-def test_what_is_no_span_is_refused_with_examples(text: str) -> None:
+def test_an_invalid_duration_is_refused_with_examples(text: str) -> None:
     with pytest.raises(ValueError, match="write 90, 90s, 5m, 1h30m or 2d"):
         parse_duration(text)
 

@@ -114,7 +114,9 @@ def test_a_size_is_set_and_cleared(call: Call, coded: list[str]) -> None:
 
 
 @pytest.mark.parametrize(("name", "size", "said"), [("partner", "5", "is a rate"), ("partnr", "5/s", "no limit is named")])
-def test_what_cannot_be_set_is_refused_in_one_line(call: Call, coded: list[str], name: str, size: str, said: str) -> None:
+def test_limits_set_refuses_a_wrong_name_or_size_in_one_line(
+    call: Call, coded: list[str], name: str, size: str, said: str
+) -> None:
     result = call.result("limits", "set", name, size, *coded)
     assert (result.exit_code, result.stderr.count("\n")) == (1, 1)
     assert said in result.stderr

@@ -137,7 +137,7 @@ def test_a_record_with_a_bad_format_string_is_reported() -> None:
     assert "after" in stream.getvalue()
 
 
-def test_what_the_encoding_lacks_is_escaped() -> None:
+def test_characters_that_the_log_streams_encoding_lacks_are_escaped() -> None:
     raw = io.BytesIO()
     stream = io.TextIOWrapper(raw, "ascii", errors="strict", write_through=True)
     written(stream, record("é日"), record("after"))

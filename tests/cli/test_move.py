@@ -39,7 +39,7 @@ def call(monkeypatch: pytest.MonkeyPatch) -> Call:
     return Call()
 
 
-def test_what_was_moved_is_reported(urls: tuple[str, str], call: Call) -> None:
+def test_move_reports_the_jobs_that_it_moved(urls: tuple[str, str], call: Call) -> None:
     source, target = urls
     fill(source, 3)
     assert re.match(r"would move \d+ jobs \(.*3 failed", call("move", "--from", source, "--to", target, "--dry-run"))

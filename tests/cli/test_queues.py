@@ -84,7 +84,7 @@ def test_a_queue_that_nobody_knows_is_paused_and_that_is_reported(shop: Shop, ca
     assert shop.app.store.paused().queues == {"mial"}
 
 
-def test_what_is_no_end_is_refused(shop: Shop, call: Call) -> None:
+def test_queues_pause_refuses_an_invalid_end_time(shop: Shop, call: Call) -> None:
     past = (datetime.now(UTC) - timedelta(days=1)).isoformat()
     result = call.result("queues", "pause", "mail", "--until", past)
     assert (result.exit_code, "that time is in the past" in result.stderr) == (1, True)

@@ -270,7 +270,7 @@ def untyped(email, copies=1, urgent=False): ...  # type: ignore[no-untyped-def]
         ("id\ttext\n1\t5' 9\" tall\n", note, {"id": 1, "text": "5' 9\" tall"}, None),
     ],
 )
-def test_what_another_program_may_have_meant_is_a_warning(
+def test_an_ambiguously_quoted_cell_logs_a_warning(
     data: str, task: Callable[..., Any], call: dict[str, Any], warning: str | None, caplog: pytest.LogCaptureFixture
 ) -> None:
     warn_once.cache_clear()

@@ -76,7 +76,7 @@ def test_arguments_as_json(call: Call) -> None:
         ("--priority", "high"),
     ],
 )
-def test_what_cannot_be_right_is_wrong_usage(call: Call, args: tuple[str, ...]) -> None:
+def test_send_reports_invalid_arguments_as_a_usage_error(call: Call, args: tuple[str, ...]) -> None:
     call("send", "shop.greet", *args, status=2)
     assert call.json("jobs")["jobs"] == []
 

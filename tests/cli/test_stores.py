@@ -51,7 +51,7 @@ def test_a_command_for_one_store_names_those_for_several(call):
     assert "Only check, dashboard and metrics cover several stores" in call.result("stats", "--store", "a=memory://").stderr
 
 
-def test_a_job_of_another_store_is_not_said_to_have_never_existed(call, two):
+def test_a_job_of_another_store_is_reported_as_never_in_this_store(call, two):
     with Rota(two[-1].removeprefix("events=")) as events:
         job = events.send("count")
     assert "it was never in this store" in call.result("jobs", "show", job.id).stderr

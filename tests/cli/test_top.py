@@ -69,7 +69,7 @@ def test_one_look_as_json_has_the_documented_fields(shop: Shop, call: Call) -> N
     assert (told["window"], told["limits"]) == (60.0, [])
 
 
-def test_what_is_cancelled_is_not_reported_as_failed(shop: Shop, call: Call) -> None:
+def test_top_does_not_count_cancelled_jobs_as_failed(shop: Shop, call: Call) -> None:
     assert "<0.1 failed, <0.1 cancelled (over 60 s)" in call("top", "--once", "--interval", "60s")
     shop.app.purge(failed=0)
     assert ", 0 failed, <0.1 cancelled" in call("top", "--once", "--interval", "60s")

@@ -89,7 +89,7 @@ def test_the_annotation_types_the_cell(kind: Any, text: str, value: object) -> N
         (dict[str, int], '{"a": 1, "a": 2}', "more than once"),
     ],
 )
-def test_what_is_ambiguous_or_lossy_is_refused(kind: Any, text: str, advice: str) -> None:
+def test_an_ambiguous_or_lossy_cell_is_refused(kind: Any, text: str, advice: str) -> None:
     with pytest.raises(ArgumentsError, match=advice):
         read(kind, text)
 

@@ -70,7 +70,7 @@ REFUSED: list[tuple[tuple[Any, ...], dict[str, Any], str]] = [
 
 
 @pytest.mark.parametrize(("args", "kwargs", "words"), REFUSED)
-def test_what_has_no_form_in_json_is_refused_with_its_path(args: Any, kwargs: Any, words: str) -> None:
+def test_an_argument_without_a_json_form_is_refused_with_its_path(args: Any, kwargs: Any, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words):
         encode_untyped(args, kwargs, LIMIT)
 

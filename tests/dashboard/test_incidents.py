@@ -157,7 +157,7 @@ def test_lists_sort_both_ways(shop: Shop, client: Client) -> None:
         assert orders == [True, False]
 
 
-def test_stray_task_names_leave_room_for_declared_ones(shop: Shop, client: Client) -> None:
+def test_undeclared_task_names_do_not_hide_declared_tasks(shop: Shop, client: Client) -> None:
     with shop.app.together():
         for number in range(150):
             shop.app.send(f"a{number}")
@@ -240,7 +240,9 @@ def test_a_failed_job_with_text_for_its_times_is_listed(tmp_path: Path) -> None:
         assert "receipt" in text(client_of(app).get("/failures"))
 
 
-def test_the_retry_beside_a_problem_spares_earlier_failures(app: Rota, store_url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_retry_button_of_a_problem_spares_earlier_failures(
+    app: Rota, store_url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
     then = datetime.now(UTC) - timedelta(days=90)
     with Rota(store_url, clock=lambda: then) as earlier:
         broken = [True]

@@ -259,13 +259,13 @@ def test_a_store_without_optional_roles_shows_the_rest(tmp_path: Path) -> None:
         assert "ValueError" in text(client.get("/failures"))
 
 
-def test_a_job_page_says_until_when_its_key_lasts(app: Rota) -> None:
+def test_a_job_page_shows_when_its_key_expires(app: Rota) -> None:
     for until, shown in (("forever", "Key expires Never"), ("49h", "Key expires in 2")):
         job = app.named("charge").using(key=until, key_until=until).enqueue()
         assert shown in text(client_of(app).get(f"/jobs/{job.id}"))
 
 
-def test_the_overview_says_how_many_of_the_waiting_jobs_are_paused(memory: Rota) -> None:
+def test_the_overview_shows_how_many_of_the_waiting_jobs_are_paused(memory: Rota) -> None:
     for task, queue in [("a", "news"), ("a", "news"), ("b", "mail"), ("c", "mail")]:
         memory.named(task).using(queue=queue).enqueue()
     assert "0 held by limits" in client_of(memory).get("/").text
@@ -275,7 +275,7 @@ def test_the_overview_says_how_many_of_the_waiting_jobs_are_paused(memory: Rota)
     assert '<span class="note">1 paused</span>' in client_of(memory).get("/?queue=mail").text
 
 
-def test_schedules_are_also_given_in_words(memory: Rota) -> None:
+def test_schedules_are_also_described_in_english(memory: Rota) -> None:
     task = memory.task(name="report")(lambda: None)
     task.schedule("30 6 * * mon")
     task.save_schedule(Every("14d", name="fortnightly"))

@@ -58,7 +58,7 @@ def test_the_cookie_of_a_token_is_secure_over_https(options):
     assert "?" not in response.location
 
 
-def test_a_secret_counts_only_in_its_own_place():
+def test_a_token_in_a_posts_url_or_a_password_in_another_scheme_is_refused():
     login = TokenLogin()
     with pytest.raises(Forbidden):
         login(request(method="POST", query_string={"token": login.token}))

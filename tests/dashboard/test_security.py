@@ -125,7 +125,9 @@ def test_only_static_files_are_served(memory: Rota, path: str) -> None:
     assert client_of(memory).get(f"/static/{path}").status_code == 404
 
 
-def test_static_files_have_their_types_whatever_the_machine_says(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_static_files_have_their_types_regardless_of_the_systems_mime_table(
+    memory: Rota, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("mimetypes.guess_type", lambda *_: ("text/plain", None))
     for path, kind in {"dashboard.js": "text/javascript", "layout.css": "text/css", "icon.svg": "image/svg+xml"}.items():
         with client_of(memory).get(f"/static/{path}") as response:

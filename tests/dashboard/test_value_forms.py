@@ -62,7 +62,7 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
     assert got == [value]
 
 
-def test_an_enum_shows_its_names_and_a_wrong_date_says_how_to_write_it(memory):
+def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):
     client, ask = (
         client_of(memory),
         memory.task(name="ask")(lambda at: current_job().receive("answer", datetime if at else Level)),

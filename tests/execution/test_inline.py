@@ -207,7 +207,7 @@ def test_ctrl_c_stops_a_drain_and_costs_the_job_no_attempt(app: Rota, body: str)
     "error", [SystemExit(0), SystemExit("x"), GeneratorExit(), asyncio.CancelledError("stop"), BaseException("odd")]
 )
 @pytest.mark.parametrize("coroutine", [False, True], ids=["plain", "coroutine"])
-def test_whatever_a_task_function_raises_is_a_failure(app: Rota, error: BaseException, coroutine: bool) -> None:
+def test_any_exception_of_a_task_function_fails_an_inline_job(app: Rota, error: BaseException, coroutine: bool) -> None:
     def plain() -> None:
         raise error
 

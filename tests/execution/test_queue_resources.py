@@ -188,7 +188,7 @@ def test_an_error_stops_a_worker_of_its_queue_from_starting(memory):
 
 
 @pytest.mark.parametrize("through_a_hook", [False, True])
-def test_a_job_that_blocks_the_loop_is_told_to_await_an_async_hook(memory, through_a_hook):
+def test_a_job_that_blocks_the_loop_on_an_async_resource_fails_and_names_aget(memory, through_a_hook):
     client = noting(memory, [], "client", is_async=True, queues=[])
     resource = noting(memory, [], "model", needs=client, queues=[]) if through_a_hook else client
 

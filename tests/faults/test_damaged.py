@@ -95,7 +95,7 @@ def check_results(app: Rota, ended: Sequence[tuple[Job[object], Damage]]) -> Non
 
 
 @pytest.mark.full(unless="sqlite")
-def test_what_is_damaged_is_looked_at_run_retried_and_purged_like_all_else(app: Rota) -> None:
+def test_damaged_jobs_can_be_listed_run_retried_and_purged(app: Rota) -> None:
     tenant.set("a")
     ended = damaged(app, "rota_history", ("args", "result", "progress", "context"))
     waiting = damaged(app, "rota_jobs", ("args", "progress", "context"))

@@ -210,7 +210,7 @@ IN_WORKER = TASKS[:-1]
 
 
 @pytest.mark.parametrize("databases", ["postgres"], indirect=True)
-def test_the_ledger_is_exact_on_postgres(bank: Bank) -> None:
+def test_a_banks_transactions_commit_exactly_once_under_faults_on_postgres(bank: Bank) -> None:
     bank.strike("cancel", "written", IN_WORKER)
     bank.strike("timeout", "written", IN_WORKER)
     bank.strike("kill", "recorded", IN_WORKER)
@@ -222,7 +222,7 @@ def test_the_ledger_is_exact_on_postgres(bank: Bank) -> None:
 
 
 @pytest.mark.parametrize("databases", ["sqlite"], indirect=True)
-def test_the_ledger_is_exact_on_sqlite(bank: Bank) -> None:
+def test_a_banks_transactions_commit_exactly_once_under_faults_on_sqlite(bank: Bank) -> None:
     """Only one job can be inside its transaction, and no cancellation or rescue can be written meanwhile."""
     bank.strike("cancel", "before", IN_WORKER)
     bank.strike("cancel", "committed", ["asaga"])

@@ -138,7 +138,7 @@ def test_a_session_pooler_only_needs_the_option(postgres_server: PostgresServer,
                 assert ran.wait(PATIENCE)
 
 
-def test_what_goes_wrong_without_the_option_names_it(bouncer: Bouncer, schema: str) -> None:
+def test_errors_behind_pgbouncer_name_the_pooler_option_or_the_rejected_parameter(bouncer: Bouncer, schema: str) -> None:
     told = pytest.raises(StoreError, match=r"prepared statement.*pass pooler=True, or add \?pooler=true to the URL")
     with Rota(bouncer.url(schema=schema, pooler="false")) as app, told:
         app.send("x")

@@ -99,7 +99,7 @@ def test_a_sleeping_worker_is_notified_again_whichever_of_its_connections_was_cu
 
 
 @pytest.mark.full
-def test_what_the_command_line_asks_for_after_a_restart_is_done(
+def test_a_worker_obeys_commands_after_postgres_restarts(
     app: Rota, fleet: Fleet, disposable_postgres: PostgresServer, execution_log: Path, tmp_path: Path
 ) -> None:
     jobs = [app.named(task).enqueue(str(tmp_path / "never")) for task in ("auntil", "until_isolated", "until")]

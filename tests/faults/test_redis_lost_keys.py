@@ -153,7 +153,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
 
 @pytest.mark.parametrize("name", ["room:concurrency of pair\0", "rooms", "held", "holding", "looks:concurrency of pair"])
 @pytest.mark.full(unless="^room:")
-def test_what_a_limit_goes_by_is_deleted_under_load_and_it_holds_again(
+def test_a_limit_recovers_after_its_keys_are_deleted_under_load(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"

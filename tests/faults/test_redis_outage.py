@@ -123,7 +123,7 @@ def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet,
 
 
 @pytest.mark.parametrize("fsync", ["always", "everysec"])
-def test_what_was_acknowledged_is_there_after_a_crash_or_came_in_its_last_times(
+def test_a_crash_loses_no_acknowledged_job_except_the_last_unsynced_ones(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, fsync: str
 ) -> None:
     disposable_redis.set(appendfsync=fsync)

@@ -149,7 +149,7 @@ def test_a_notification_and_a_lone_job_reach_the_sleepers_of_their_own_side_alon
     assert ended(workers)
 
 
-def test_what_is_looked_at_is_of_one_side(sides: tuple[Side, Side], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_commands_show_only_the_data_of_their_own_prefix(sides: tuple[Side, Side], monkeypatch: pytest.MonkeyPatch) -> None:
     shop, other = sides
     shop.enqueue()
     shop.app.pause("default")

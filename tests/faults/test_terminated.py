@@ -96,7 +96,7 @@ def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, execution_log
 @pytest.mark.timeout(300)
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)  # the store has no part in it
 @pytest.mark.slow
-def test_what_a_task_function_left_in_a_thread_does_not_keep_the_process(
+def test_a_thread_left_by_a_task_function_does_not_keep_the_process_alive(
     app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     job = app.named("until_in_a_thread").enqueue(str(tmp_path / "never"))

@@ -91,7 +91,7 @@ def test_a_message_outlives_a_process_that_is_killed_while_the_mail_server_is_do
             assert letter.recipients == (ADA["email"],)
 
 
-def test_what_cannot_be_served_is_reported_in_a_line(tmp_path: Path) -> None:
+def test_a_bad_database_or_host_is_reported_in_one_line(tmp_path: Path) -> None:
     for options, said in (
         (["--database", "nonsense"], "guestbook: no store is known for 'nonsense'"),
         (["--host", "192.0.2.1"], "guestbook: nothing can listen on 192.0.2.1 port 0"),

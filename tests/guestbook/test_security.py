@@ -155,7 +155,7 @@ def test_links_lead_to_the_guestbook_whatever_host_a_request_names(site: Site) -
         assert (answer.status_code, answer.headers.get("Location", "")) == (404, ""), path
 
 
-def test_what_people_write_is_text(site: Site) -> None:
+def test_names_and_entries_are_escaped_as_text(site: Site) -> None:
     ada = site.visitor()
     ada.send("/sign-up", **ADA | {"name": "<b>Ada</b>"})
     ada.send(path_in(site.letter()), password=ADA["password"])
@@ -265,7 +265,7 @@ def test_a_database_that_is_unavailable_is_reported_on_a_page(site: Site) -> Non
     assert "nothing of it was kept" in shown(answer)
 
 
-def test_what_is_too_large_is_not_read(site: Site) -> None:
+def test_an_oversized_entry_is_refused(site: Site) -> None:
     ada = site.ada()
     assert ada.send("/", text="x" * 1001).status_code == 422
     assert ada.send("/", text="\r\n".join(["x"] * 500)).status_code == 200

@@ -44,7 +44,7 @@ def test_a_cookie_reads_but_changes_nothing():
     "find",
     [lambda request: request.state.client, lambda request: request.scope["client_name"], lambda request: request.user.title()],
 )
-def test_what_middleware_has_stored_authorizes_a_change_only_without_a_cookie(find):
+def test_an_identity_from_middleware_authorizes_a_change_only_without_a_cookie(find):
     with Rota("memory://") as app:
         job, api = app.send("mail"), Api(app, authorize=lambda request: Grant(find(request)))
 

@@ -100,7 +100,7 @@ def test_an_api_without_a_secret_accepts_no_link(memory, ask):
 
 
 @pytest.mark.parametrize("reader", ["browser", "program"])
-def test_an_answer_after_the_timeout_is_reported_as_late(memory, client, reader):
+def test_a_signal_after_the_timeout_is_reported_as_late(memory, client, reader):
     @memory.task
     def hurry() -> None:
         with suppress(WaitTimeout):

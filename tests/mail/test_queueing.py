@@ -233,7 +233,7 @@ def test_a_message_of_ones_own_making_ends_its_last_line(mailer: MakeMailer) -> 
         assert [taken.content for taken in server.letters] == [made.wire()]
 
 
-def test_what_was_checked_once_is_taken_as_it_is(app: Rota, mailer: MakeMailer) -> None:
+def test_a_checked_letter_is_delivered_unchanged(app: Rota, mailer: MakeMailer) -> None:
     with odd() as server:
         mine = mailer(server.url)
         made = mine.letter(letter())
@@ -243,7 +243,7 @@ def test_what_was_checked_once_is_taken_as_it_is(app: Rota, mailer: MakeMailer) 
         assert [taken.content for taken in server.letters] == [made.wire()] * 2
 
 
-def test_what_is_refused_reports_that_from_a_coroutine_too(app: Rota, mailer: MakeMailer) -> None:
+def test_adeliver_later_refuses_an_invalid_message(app: Rota, mailer: MakeMailer) -> None:
     with pytest.raises(MessageRefused):
         asyncio.run(mailer("console:").adeliver_later(letter("nobody")))
     assert app.jobs() == []
@@ -251,7 +251,7 @@ def test_what_is_refused_reports_that_from_a_coroutine_too(app: Rota, mailer: Ma
 
 @pytest.mark.parametrize("sender", [None, "shop@example.org"])
 @pytest.mark.slow
-def test_what_mail_needs_and_is_not_installed_is_named(sender: str | None) -> None:
+def test_a_missing_email_validator_is_named_with_its_install_command(sender: str | None) -> None:
     program = f"""
 import sys
 sys.modules["email_validator"] = None

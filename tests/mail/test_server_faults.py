@@ -163,7 +163,7 @@ def test_nonsense_is_put_off(mailer: MakeMailer, answer: str) -> None:
 THREE = ["ada@example.org", "bo@example.org", "cy@example.org"]
 
 
-def test_what_became_of_each_recipient_is_reported(mailer: MakeMailer) -> None:
+def test_a_delivery_reports_accepted_refused_and_deferred_recipients(mailer: MakeMailer) -> None:
     with odd(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}) as server:
         delivery = mailer(server.url).deliver(letter(THREE))
     assert delivery.accepted == ("ada@example.org",)
@@ -174,7 +174,7 @@ def test_what_became_of_each_recipient_is_reported(mailer: MakeMailer) -> None:
     )
 
 
-def test_what_is_reported_many_is_reported_once() -> None:
+def test_a_delivery_groups_recipients_with_the_same_reply() -> None:
     put_off = {f"{number}@example.org": "452 too many" for number in range(3)} | {"bo@example.org": "450 later"}
     said = "deferred: 0@example.org, 1@example.org, 2@example.org (452 too many); deferred: bo@example.org (450 later)"
     assert str(Delivery(message_id="<1@example.org>", put_off=put_off)) == said

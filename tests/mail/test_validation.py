@@ -116,7 +116,7 @@ def test_the_text_of_an_error_makes_a_subject_once_it_is_one_line(shop: Mailer) 
         ({"subject": "x" * 20_000}, "the maximum is 16,000"),
     ],
 )
-def test_what_is_wrong_is_named_and_nothing_is_queued(
+def test_an_invalid_message_is_refused_with_its_fault_and_not_queued(
     app: Rota, mailer: MakeMailer, fields: dict[str, Any], words: str
 ) -> None:
     with pytest.raises(MessageRefused, match=words):
@@ -136,7 +136,7 @@ def test_no_sender_is_refused_where_the_mailer_has_none(app: Rota) -> None:
         Mailer(app, "console:").letter(letter())
 
 
-def test_what_is_no_message_is_refused(shop: Mailer) -> None:
+def test_an_object_that_is_not_an_email_message_is_refused(shop: Mailer) -> None:
     for wrong in (MIMEText("old"), "text", None, EmailMessage(policy=policy.compat32)):  # type: ignore[arg-type]
         with pytest.raises(MessageRefused, match=r"email\.message\.EmailMessage"):
             shop.letter(wrong)  # type: ignore[arg-type]
@@ -276,7 +276,7 @@ def test_a_nul_between_the_parts_is_refused(shop: Mailer) -> None:
         shop.letter(message)
 
 
-def test_what_is_sent_on_goes_to_those_it_is_sent_on_to(shop: Mailer) -> None:
+def test_a_resent_message_goes_to_its_resent_recipients(shop: Mailer) -> None:
     message = letter("ada@example.org", cc="cy@example.org", sender="shop@example.org")
     message["Resent-From"] = "ada@example.org"
     message["Resent-To"] = "Löwe <bo@bücher.example>"

@@ -26,7 +26,7 @@ OPEN = Link("job", "", 3, "open", strict=True)
 
 
 @pytest.mark.parametrize("reason", [None, "", "cancelled"])
-def test_a_reason_that_says_nothing_is_left_out(reason: str | None) -> None:
+def test_an_uninformative_cancel_reason_is_left_out(reason: str | None) -> None:
     assert cancel_reason("A", State.CANCELLED, reason) == "dependency A was cancelled"
 
 

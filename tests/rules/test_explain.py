@@ -135,7 +135,7 @@ def test_a_paused_held_job_names_its_limit_only_while_that_is_full() -> None:
     assert "is full" in explain(HELD, NOW, LIVE, room(Concurrency(2), 2), pause=pause).sentences[-1]
 
 
-def test_a_running_job_reports_where_and_whether_its_worker_lives() -> None:
+def test_a_running_job_reports_its_worker_and_an_expired_lease() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     said = "It has been running for 3.0 s on worker host:1 (w1), attempt 2 of 5."
     assert explain(running, NOW, LIVE).sentences == [said]

@@ -37,7 +37,7 @@ def test_jobs_whose_period_is_unknown_stay():
     assert retention.with_own_states({}, [{FAILED: NEVER}]) == {}
 
 
-def test_an_apps_stored_period_is_not_shortened_beside_another_worker():
+def test_an_apps_stored_period_is_not_shortened_while_another_worker_runs():
     live = [worker(keeping(9), "a"), worker(None, "b")]
     stored = retention.of_apps("abc", keeping(5), dict.fromkeys("abc", keeping(7)), live)
     assert stored == {"a": keeping(9), "b": keeping(7), "c": keeping(5)}

@@ -85,7 +85,7 @@ def test_a_visitor_is_known_again_and_no_other_is(visits: Visits, site: str) -> 
     expect(other.get_by_text("Visit 1")).to_be_visible()
 
 
-def test_what_keeps_somebody_from_using_a_page_is_found(page: Page) -> None:
+def test_the_accessibility_check_finds_a_field_without_a_label(page: Page) -> None:
     page.set_content(GREETING)
     accessible(page)
     page.set_content(GREETING.replace("<label>Name", "").replace("</label>", ""))
@@ -93,7 +93,7 @@ def test_what_keeps_somebody_from_using_a_page_is_found(page: Page) -> None:
         accessible(page)
 
 
-def test_what_cannot_be_read_in_dark_colours_is_found(page: Page) -> None:
+def test_the_accessibility_check_finds_low_contrast_in_dark_mode(page: Page) -> None:
     style = "<style>@media (prefers-color-scheme: dark) { h1 { color: #777; background: #666 } }</style>"
     page.set_content(GREETING.replace("<main>", style + "<main>"))
     with pytest.raises(AssertionError, match=r"color-contrast \(dark\)"):

@@ -514,7 +514,7 @@ def test_the_code_behind_a_race_of_threads_runs_only_with_a_winner(app, join):
     assert (job.refresh().status, went_on) == ("succeeded", [1])
 
 
-def test_what_a_step_leaves_running_is_no_branch(app):
+def test_an_asyncio_task_that_a_step_leaves_running_is_not_a_branch(app):
     tasks = []
 
     async def open_pool() -> None:

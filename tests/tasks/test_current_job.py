@@ -30,7 +30,7 @@ def test_a_task_function_knows_its_job(app: Rota) -> None:
     assert repr(seen[1]) == f"<CurrentJob {job.id} look attempt 2 of 3>"
 
 
-def test_what_a_coroutine_starts_sees_its_job(app: Rota) -> None:
+def test_a_coroutines_child_tasks_see_its_current_job(app: Rota) -> None:
     seen = []
 
     @app.task

@@ -114,7 +114,7 @@ def test_a_worker_deletes_at_once_only_what_the_task_does_not_keep(store_url):
         assert left(app) == [("pay", "cancelled"), ("pay", "failed"), ("pay", "succeeded")]
 
 
-def test_a_job_that_fails_for_lack_of_its_code_is_kept_as_its_task_or_its_app_says(jobs_db):
+def test_a_job_that_fails_for_lack_of_its_code_keeps_the_retention_of_its_task_or_app(jobs_db):
     with Rota(url := f"sqlite:///{jobs_db}") as app, Rota(url, keep_failed=0) as stranger:
         tasks = declare(app, "pay", keep_failed="1d", max_attempts=1), declare(app, "plain", max_attempts=1)
         tick = declare(app, "tick", keep_failed=0, max_attempts=1)

@@ -64,7 +64,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
         def setUp(self) -> None:
             self.enterContext(fresh_store(shop.app))
 
-        def test_what_waits_for_a_commit_is_seen_on_its_connection(self) -> None:
+        def test_a_job_awaiting_a_commit_is_seen_on_its_connection(self) -> None:
             task.using(delay=60).enqueue(42)
             job = assert_enqueued(task.using(delay=60), 42)
             assert job.row.state == "scheduled"
@@ -76,7 +76,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
                     assert_nothing_enqueued(shop.app)
             assert enqueued(shop.app) == []
 
-        def test_what_waits_for_a_commit_is_reported_where_nobody_looks_at_the_connection(self) -> None:
+        def test_an_assertion_without_the_connection_reports_jobs_awaiting_a_commit(self) -> None:
             task.enqueue(42)
             assert_not_enqueued(shop.send_receipt, 43)
             for check in (
@@ -90,7 +90,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
                 assert_enqueued(shop.send_receipt, 43)
             assert "Django" not in str(error.value)
 
-        def test_what_was_rolled_back_never_was(self) -> None:
+        def test_a_rolled_back_job_does_not_count_as_enqueued(self) -> None:
             with pytest.raises(Undone), transaction.atomic("shop"):
                 task.enqueue(42)
                 raise Undone

@@ -60,7 +60,7 @@ def test_variadic_arguments_that_are_left_out_are_not_compared(shop: Shop) -> No
     assert_not_enqueued(tag, 1, rank=4)
 
 
-def test_positions_and_names_of_an_undeclared_task_are_not_told_apart(shop: Shop) -> None:
+def test_positional_and_keyword_arguments_of_an_undeclared_task_cannot_be_compared(shop: Shop) -> None:
     by_name, by_position = shop.app.named("by_name"), shop.app.named("by_position")
     by_name.enqueue(user=7)
     by_position.enqueue(7, lang="de")

@@ -230,7 +230,7 @@ def test_the_commit_ends_the_joined_transaction(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("app", ["postgres"], indirect=True)
-def test_only_one_transaction_can_be_joined_and_none_beside_a_worker(app: Rota) -> None:
+def test_only_one_transaction_can_be_joined_and_none_with_an_embedded_worker(app: Rota) -> None:
     with connect(app) as one, connect(app) as other:
         for connection in (one, other):
             app.named("greet").using(connection=connection).enqueue()

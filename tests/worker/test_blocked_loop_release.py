@@ -228,7 +228,7 @@ def test_a_stop_ends_soon_although_the_loop_is_blocked(app: Rota, gate: Gate) ->
         assert (job.refresh().status, job.row.attempt, job.row.excused) == (State.QUEUED, 0, 1)
 
 
-def test_what_was_released_does_not_go_on_when_the_loop_is_free(app: Rota, gate: Gate) -> None:
+def test_a_released_coroutine_does_not_continue_when_the_loop_is_free(app: Rota, gate: Gate) -> None:
     went_on = threading.Event()
 
     @app.task

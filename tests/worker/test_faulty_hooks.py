@@ -18,7 +18,7 @@ from support.workers import eventually, working
 from worker.timers import StartTimeout
 
 
-def test_what_hooks_raise_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_an_error_in_a_hook_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     told: list[str] = []
 
     @app.on_success

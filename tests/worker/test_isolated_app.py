@@ -76,7 +76,7 @@ def test_a_url_set_at_run_time_reaches_the_process(folder: Path, run: str) -> No
 
 
 @pytest.mark.slow
-def test_a_job_says_that_the_working_directory_was_deleted(folder: Path) -> None:
+def test_an_isolated_job_reports_that_the_working_directory_was_deleted(folder: Path) -> None:
     run = "os.mkdir('gone'); os.chdir('gone'); os.rmdir('../gone'); app.drain(); print(app.get(job.id).reason)"
     (folder / "code" / "program.py").write_text(PROGRAM.format(run=run))
     done = warm.run([sys.executable, folder / "code" / "program.py"], cwd=folder, capture_output=True, text=True, timeout=90)

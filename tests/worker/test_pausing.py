@@ -136,7 +136,7 @@ def test_a_busy_worker_finishes_what_runs_and_releases_what_has_not_begun(app: R
     assert {job.attempt for job in jobs} == {1}
 
 
-def test_what_becomes_due_meanwhile_waits_for_the_resume(app: Rota) -> None:
+def test_a_job_that_becomes_due_during_a_pause_waits_for_the_resume(app: Rota) -> None:
     tried, go = list[int](), threading.Event()
 
     @app.task(queue="mail", retry=0.2, max_attempts=2)

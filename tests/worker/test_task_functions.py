@@ -106,7 +106,7 @@ def test_an_isolated_task_functions_process_inherits_no_connection(isolated: Rot
 
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.slow(unless="exits$|stops|odd")
-def test_whatever_a_plain_task_function_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
+def test_any_exception_of_a_plain_task_function_fails_the_job_and_spares_the_worker(app: Rota, end: Callable[[], None]) -> None:
     bad = app.task(name="bad", max_attempts=1)(end)
 
     @app.task
@@ -121,7 +121,7 @@ def test_whatever_a_plain_task_function_raises_is_a_failure_and_the_worker_lives
 
 @pytest.mark.parametrize("end", ENDS)
 @pytest.mark.slow(unless="exits$|cancels|odd")
-def test_whatever_a_coroutine_raises_is_a_failure_and_the_worker_lives(app: Rota, end: Callable[[], None]) -> None:
+def test_any_exception_of_a_coroutine_fails_the_job_and_spares_the_worker(app: Rota, end: Callable[[], None]) -> None:
     @app.task(max_attempts=1)
     async def bad() -> None:
         await asyncio.sleep(0)
@@ -139,7 +139,7 @@ def test_whatever_a_coroutine_raises_is_a_failure_and_the_worker_lives(app: Rota
 
 @pytest.mark.parametrize("end", [exits, interrupts, is_odd])
 @pytest.mark.filterwarnings("ignore::pytest.PytestUnraisableExceptionWarning")
-def test_what_a_coroutines_own_task_raises_does_not_end_the_loop(app: Rota, end: Callable[[], None]) -> None:
+def test_an_exception_in_a_coroutines_child_task_does_not_end_the_loop(app: Rota, end: Callable[[], None]) -> None:
     @app.task(max_attempts=1)
     async def bad() -> None:
         async def inner() -> None:
@@ -162,7 +162,7 @@ def test_what_a_coroutines_own_task_raises_does_not_end_the_loop(app: Rota, end:
 @pytest.mark.parametrize("how", ["exit 0", "exit x", "interrupt", "generator", "odd", "leave", "kill"])
 @pytest.mark.slow(unless="exit 0")
 @pytest.mark.full(unless="exit 0|interrupt|leave|kill")
-def test_whatever_an_isolated_task_function_does_is_a_failure_and_the_worker_lives(isolated: Rota, how: str) -> None:
+def test_any_exit_of_an_isolated_task_function_fails_the_job_and_spares_the_worker(isolated: Rota, how: str) -> None:
     with working(isolated, concurrency=1):
         failed, done = isolated_tasks.end_by.enqueue(how).wait(PATIENCE), isolated_tasks.process_id.enqueue().wait(PATIENCE)
     assert (failed.status, failed.attempt) == (State.FAILED, 1)

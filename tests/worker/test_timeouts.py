@@ -46,7 +46,7 @@ def test_a_stuck_thread_is_recorded_at_the_limit_and_its_slot_replaced(app: Rota
 
 
 @pytest.mark.all_stores
-def test_what_a_timed_out_thread_returns_later_changes_nothing(app: Rota, start_timeout: StartTimeout) -> None:
+def test_the_late_result_of_a_timed_out_thread_is_ignored(app: Rota, start_timeout: StartTimeout) -> None:
     go, ended = threading.Event(), threading.Event()
 
     @app.task(timeout=0.2, max_attempts=1)

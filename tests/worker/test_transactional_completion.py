@@ -129,7 +129,7 @@ def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_
     ],
     ids=["error", "retry", "snooze"],
 )
-def test_what_a_task_function_raises_after_the_commit_is_reported_and_changes_nothing(
+def test_an_exception_after_the_commit_is_logged_and_the_job_stays_succeeded(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, error: Exception, told: str
 ) -> None:
     @app.task(name="pay", retry="0s")

@@ -114,7 +114,7 @@ def test_a_backlog_does_not_hide_a_queue_that_is_new(app: Rota) -> None:
         assert urgent.using(queue="quite new", priority=100).enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_what_another_process_of_the_app_enqueues_starts_promptly(store_url: str) -> None:
+def test_a_job_enqueued_by_another_process_starts_promptly(store_url: str) -> None:
     if store_url.startswith("memory:"):
         return  # it is one process's own
     with Rota(store_url) as app, Rota(store_url) as other:

@@ -54,7 +54,7 @@ def test_how_many_at_once_is_set_as_a_number_or_as_text(clocked: Rota, size: int
         ("", "5/m", r"limit='': a limit must be a string"),
     ],
 )
-def test_what_cannot_be_set_is_refused(app: Rota, name: str, size: Any, said: str) -> None:
+def test_set_limit_refuses_an_unknown_limit_or_an_invalid_size(app: Rota, name: str, size: Any, said: str) -> None:
     app.task(name="call", rate="10/m")(lambda: None)
     with pytest.raises(ConfigError, match=said):
         app.set_limit(name, size)

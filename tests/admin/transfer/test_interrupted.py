@@ -34,7 +34,7 @@ def test_a_move_goes_on_from_wherever_it_was_interrupted(urls: tuple[str, str], 
     assert contents(target) == before
 
 
-def test_what_is_there_is_not_written_again(urls: tuple[str, str], small_pages: None) -> None:
+def test_a_resumed_move_does_not_copy_jobs_again(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 5 * FEW)
     assert interrupted(source, target, after=2)

@@ -19,7 +19,7 @@ moving = import_module("rota.admin.transfer.transfer")
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_what_another_run_of_the_move_paused_is_not_resumed_for_a_time(
+def test_a_repeated_move_never_resumes_a_queue_that_an_earlier_run_paused(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The target may be sealed in that moment, and have no pause then."""

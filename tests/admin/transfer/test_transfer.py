@@ -95,7 +95,7 @@ def test_an_empty_store_is_moved_too(urls: tuple[str, str]) -> None:
         assert "shop.charge" in [task.name for task in store.declarations()]
 
 
-def test_what_the_target_declared_before_stays(files: tuple[str, str]) -> None:
+def test_a_move_keeps_the_tasks_and_pauses_of_the_target(files: tuple[str, str]) -> None:
     source, target = files
     some(source)
     with Rota(target) as app:

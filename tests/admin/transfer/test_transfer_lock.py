@@ -131,9 +131,7 @@ def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, s
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_what_is_reported_to_be_wrong_with_either_store_is_that_jobs_are_moved(
-    urls: tuple[str, str], small_pages: None
-) -> None:
+def test_check_reports_a_move_on_both_stores(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source)
     told: list[dict[str, list[Problem]]] = []

@@ -157,7 +157,7 @@ def test_rotas_sleep_is_no_failure(worker):
     assert not [each for each in events() if each.startswith(f"failure {result.id}")]
 
 
-def test_a_retry_that_sends_nothing_says_so(worker):
+def test_a_retry_that_sends_nothing_is_reported_in_the_failure(worker):
     assert "no retry was sent" in ended(shop.bare_retry.delay()).attempts()[0].failure.message
 
 
@@ -231,7 +231,7 @@ def test_a_retry_stays_on_the_queue_to_which_its_job_was_moved(worker, change):
 
 
 @pytest.mark.parametrize("args", [(), ("hello",), (1, 2, 3, "four")])
-def test_a_job_that_celery_did_not_send_says_how_to_send_it(worker, args):
+def test_a_job_that_celery_did_not_send_fails_and_names_the_command_to_send_it(worker, args):
     job = native.named("shop.echo").using(queue="celery").enqueue(*args).wait(120)
     assert job.status == "failed"
     assert "`rota celery call shop.echo`" in job.attempts()[0].failure.message
@@ -439,7 +439,7 @@ def test_results_and_counts_follow_a_move_of_the_store(tmp_path):
     assert [(value, keep < 601) for key, value, keep in values_at(new).dump() if key == "revoked:gone"] == [(b"1.5", True)]
 
 
-def test_what_cannot_work_is_refused_at_the_call():
+def test_unsupported_celery_features_are_refused_at_the_call():
     with pytest.raises(NotSupported, match="'pool_grow'"):
         app.control.pool_grow()
     with app.connection() as connection, pytest.raises(NotSupported, match="not a Celery task"):

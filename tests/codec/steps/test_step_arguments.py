@@ -105,7 +105,7 @@ def test_equal_and_opaque_values_have_the_same(one, other):
     assert digest(one) == digest(other)
 
 
-def test_what_cannot_be_compared_is_left_untouched():
+def test_the_digest_does_not_read_arguments_that_cannot_be_compared():
     class Lazy:
         def __getattribute__(self, name):
             pytest.fail(f"{name} was read")

@@ -293,7 +293,7 @@ def test_a_class_that_a_deploy_changed_fails_the_job():
         halts(restore_error, msgspec.structs.replace(saved, classes=classes), "ship")
 
 
-def test_what_an_earlier_release_saved_is_whole_or_fails_the_job():
+def test_a_step_error_saved_by_an_earlier_release_is_restored_whole_or_fails_the_job():
     def old(message, args, classes=(("builtins", "ValueError"),)):
         return restore_error(decode_error(json.dumps({"classes": classes, "message": message, "args": args})), "ship")
 

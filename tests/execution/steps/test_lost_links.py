@@ -171,7 +171,7 @@ def test_a_gather_whose_jobs_or_results_are_lost(app, replica, monkeypatch, lost
     assert (seen, job.refresh().result()) == (([[1]], [1]) if lost == "jobs" else ([[1], [2]], [2]))
 
 
-def test_a_step_is_not_saved_after_its_items_are_lost_and_their_reader_is_told(app, replica):
+def test_a_step_is_not_saved_after_its_stream_items_are_lost_and_their_reader_raises(app, replica):
     readers = []
 
     def talk() -> None:
@@ -192,7 +192,7 @@ def test_a_step_is_not_saved_after_its_items_are_lost_and_their_reader_is_told(a
         next(readers[0])
 
 
-def test_a_reader_is_told_if_only_the_last_of_its_items_was_replaced(app, replica, monkeypatch):
+def test_a_stream_reader_raises_if_only_its_last_item_was_replaced(app, replica, monkeypatch):
     monkeypatch.setattr("rota.tasks.streams._PAGE", 2)
     store, name = app.store, stored_name("words", STREAM)
     job = running(store, worker := join(store))

@@ -78,7 +78,7 @@ def test_steps_that_an_earlier_run_skipped_hold_up_no_other():
     assert order.pause(waiting(order, "b")) is None
 
 
-def test_a_withdrawn_step_keeps_its_place_for_its_next_call():
+def test_a_withdrawn_step_keeps_its_position_for_its_next_call():
     order = order_of("ab")
     order.withdraw("a")
     assert order.head() == "b"

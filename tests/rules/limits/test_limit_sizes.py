@@ -143,7 +143,7 @@ def test_a_size_may_be_kept_as_its_text(size: Size) -> None:
 
 @pytest.mark.slow
 @given(st.text() | st.integers() | st.floats() | st.none() | st.booleans() | st.binary())
-def test_whatever_is_written_for_a_limit_is_read_or_refused(given: Any) -> None:
+def test_any_limit_size_is_parsed_or_raises_config_error(given: Any) -> None:
     for read in (read_size, read_rate, read_concurrency, Limit):
         with suppress(ConfigError):
             read(given)

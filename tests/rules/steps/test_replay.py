@@ -41,7 +41,7 @@ def test_an_error_that_was_saved_late_follows_the_steps_that_it_names() -> None:
     assert (order(found), ended("d", 0) in found.unordered) == (["a", "b", ended("d", 0), "c"], False)
 
 
-def test_a_cancelled_try_has_no_place_and_voids_the_value_before_it() -> None:
+def test_a_cancelled_try_is_left_out_of_the_replay_order_and_voids_the_value_before_it() -> None:
     found = read_links(("a", 1), (ended("a", 0), CANCELLED), ("b", 1), (ended("c", 0), ERROR))
     assert (order(found), found.with_outcomes("abcd", TOP)) == (["b", ended("c", 0)], ["b", "c"])
 
@@ -70,7 +70,7 @@ def test_a_later_mark_adds_to_the_skipped_and_the_nested_steps() -> None:
     assert (order(found, outer), order(found), found.skipped) == (["a", "b"], ["outer"], {"y", "z"})
 
 
-def test_a_value_takes_the_place_of_its_forgotten_error() -> None:
+def test_a_value_takes_the_position_of_its_forgotten_error() -> None:
     failed = mark("a", error=ERROR)
     found = read_links(failed, ("b", 1), mark(forgotten=[failed[0]]), ("a", 1))
     assert (order(found), found.moved, found.with_outcomes("a", TOP)) == ([ended("a", 0), "b"], {"a"}, ["a"])
@@ -103,7 +103,7 @@ def test_a_value_is_stored_under_its_name_and_other_tags_are_no_events() -> None
     assert order(read_links((stored_name("a", GATHER), {}), (stored_name("a"), 1))) == ["a"]
 
 
-def test_an_error_keeps_its_place_if_the_steps_that_it_names_are_gone() -> None:
+def test_an_error_keeps_its_position_if_the_steps_that_it_names_are_gone() -> None:
     found = read_links(("a", 1), (ended("b", 0), FailedTry([("builtins", "OSError")], "no", after=["gone"])))
     assert order(found) == ["a", ended("b", 0)]
 

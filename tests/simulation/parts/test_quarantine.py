@@ -88,7 +88,7 @@ def test_a_job_whose_losses_are_no_longer_spared_runs_alone_whatever_has_survive
 
 @pytest.mark.parametrize(("first", "idle", "second", "at_once"), [(3, 0, 3, 4), (3, 400, 3, 2), (2, 0, 3, 2)])
 @pytest.mark.slow
-def test_survivors_say_nothing_about_more_losses_or_a_much_later_crash(parts, first, idle, second, at_once):
+def test_surviving_jobs_do_not_clear_jobs_with_more_losses_or_a_much_later_crash(parts, first, idle, second, at_once):
     worker = parts(slots=32, max_attempts=3)
     lost(worker, second, 8, queue="later")
     lost(worker, first, 2)

@@ -32,7 +32,7 @@ def test_only_the_jobs_that_the_worker_never_received_are_released(parts):
     assert {worker.row(each).state for each in (orphan, known_from_earlier_lease)} == {State.QUEUED}
 
 
-def test_only_the_jobs_that_the_store_has_taken_away_are_stopped(parts):
+def test_only_the_jobs_whose_claims_are_lost_are_stopped(parts):
     worker = parts()
     attempts = _, lost, committed = worker.hold(3)
     worker.take_away(lost)

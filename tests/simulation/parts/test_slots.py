@@ -150,7 +150,7 @@ def test_a_kept_slot_goes_to_an_earlier_plain_job_but_not_to_a_later_one(parts):
     assert worker.started == [later]
 
 
-def test_a_successor_takes_its_place_in_claim_order_among_the_waiting_jobs(parts):
+def test_a_successor_is_sorted_in_claim_order_among_the_waiting_jobs(parts):
     worker = parts()
     ended, earlier, successor, later = worker.claim(4)
     worker.slots.keep([ended.job], for_successors=True)

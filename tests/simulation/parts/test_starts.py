@@ -51,7 +51,7 @@ def test_a_refused_start_ends_the_attempt_and_withdraws_no_other(parts, result, 
     [(("interrupt", SHUTDOWN), True), (("request_stop", LOST), True), (("interrupt", LOST), False)],
     ids=str,
 )
-def test_an_unused_start_is_withdrawn_unless_the_store_has_taken_the_job_away(parts, stop, withdraws):
+def test_an_unused_start_is_withdrawn_unless_the_claim_is_lost(parts, stop, withdraws):
     [attempt] = parts(at_most_once=True).claim()
     start_of(attempt)
     getattr(attempt, stop[0])(stop[1])

@@ -67,7 +67,7 @@ def users(postgres_server: PostgresServer) -> Iterator[None]:
         ("?host=", "?gssencmode=require&host=", "cannot establish a secure connection .*check sslmode"),
     ],
 )
-def test_what_keeps_a_connection_from_being_made_is_distinguished(url: str, old: str, new: str, told: str) -> None:
+def test_each_cause_of_a_failed_connection_has_its_own_message(url: str, old: str, new: str, told: str) -> None:
     with pytest.raises(StoreError, match=told), closing(open_store(url.replace(old, new))) as store:
         store.open()
 
@@ -94,7 +94,7 @@ def test_what_keeps_a_connection_from_being_made_is_distinguished(url: str, old:
         ("connection timeout expired", "check the host and port, any firewall"),
     ],
 )
-def test_what_takes_a_network_or_certificates_to_happen_is_distinguished(said: str, told: str) -> None:
+def test_network_and_certificate_errors_have_their_own_messages(said: str, told: str) -> None:
     """The words are libpq's, Postgres's and PgBouncer's; the server of the tests has neither certificates nor a network."""
     assert told in str(translate(psycopg.OperationalError(f"connection failed: {said}"), "db/shop"))
 

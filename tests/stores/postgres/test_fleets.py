@@ -178,7 +178,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
 
 
 @pytest.mark.slow
-def test_an_older_worker_is_told_of_every_timer(fleet: Fleet) -> None:
+def test_an_older_worker_is_notified_of_every_timer(fleet: Fleet) -> None:
     fleet.workers[1].rest("1", True)
     for how in ("one", "batch", "sql"):
         fleet.enqueue(how, delay=3600 * SECOND)

@@ -104,7 +104,7 @@ def test_a_migration_limits_its_wait_for_a_table_and_names_the_blocker(
             assert app.migrate() == ["0999_later"]
 
 
-def test_an_automatic_migration_beside_a_backup_only_ever_waits_briefly_and_names_it(
+def test_an_automatic_migration_during_a_backup_only_ever_waits_briefly_and_names_it(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 5.0)

@@ -146,7 +146,7 @@ def test_null_bytes_in_a_failure_do_not_stop_a_batch(store: Store) -> None:
     assert "\0" not in attempt.failure.message
 
 
-def test_what_is_no_uuid_is_no_job(store: Store) -> None:
+def test_an_id_that_is_not_a_uuid_matches_no_job(store: Store) -> None:
     assert store.get(["nonsense", new_id()]) == []
     assert store.attempts("nonsense") == []
     [changed] = store.change(Transition.RETRY, ["nonsense"])

@@ -93,7 +93,7 @@ def test_when_the_last_job_is_gone_no_key_is_left_of_any(
     assert left(keys) == LASTING
 
 
-def test_what_was_lost_leaves_no_key_once_it_is_deleted(store: Store, keys: Redis) -> None:
+def test_a_rescued_job_leaves_no_key_once_it_is_deleted(store: Store, keys: Redis) -> None:
     worker = join(store)
     jobs = [running(store, worker, key=f"k{number}", max_attempts=1 + number % 2).id for number in range(6)]
     store.lost(100, now=NOW + LEASE)

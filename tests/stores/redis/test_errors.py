@@ -101,7 +101,7 @@ def test_a_host_that_is_not_known_is_reported() -> None:
 
 
 @pytest.mark.parametrize("answer", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\x15\x03\x01\x00\x02\x02\x50"])
-def test_what_is_no_redis_is_reported(answer: bytes) -> None:
+def test_a_server_that_does_not_use_the_redis_protocol_is_reported(answer: bytes) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
         def speak() -> None:
@@ -213,7 +213,7 @@ def test_sentinels_that_do_not_know_the_service_are_distinguished_from_a_server_
     refused(f"redis+sentinel://{host}:{port}/rota", StoreUnavailable, "none of the Sentinels at")
 
 
-def test_what_a_sentinel_refuses_is_reported_without_the_drivers_settings(server: RedisServer) -> None:
+def test_a_sentinels_error_is_reported_without_the_drivers_settings(server: RedisServer) -> None:
     told = rf"\(No master found for 'shop' : 127\.0\.0\.1:{server.port} - [^<]*\): .*sentinel_password in the URL"
     refused(f"redis+sentinel://127.0.0.1:{server.port}/shop", StoreUnavailable, told)
 

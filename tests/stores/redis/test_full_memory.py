@@ -254,7 +254,7 @@ def test_the_results_and_notices_of_celery_tasks_are_stored(app: Rota, server: R
     assert len(notices(app.store)[1]) == 1
 
 
-def test_a_step_that_is_refused_at_the_ceiling_says_to_raise_maxmemory(
+def test_a_step_that_is_refused_at_the_ceiling_advises_raising_maxmemory(
     app: Rota, server: RedisServer, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rota.execution.steps.run._SAVE_SECONDS", 0)

@@ -180,7 +180,7 @@ def test_a_dead_worker_is_handed_nothing(store: Store) -> None:
     assert state(store, job) is State.QUEUED
 
 
-def test_whose_lease_is_over_is_handed_nothing(store: Store) -> None:
+def test_a_worker_with_an_expired_lease_is_handed_no_job(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)
@@ -253,7 +253,7 @@ def test_a_job_handed_to_a_worker_that_stopped_claiming_is_released(store: Store
         assert row(store, job).excused == 1
 
 
-def test_what_was_handed_over_and_never_read_goes_back_with_the_worker(store: Store) -> None:
+def test_an_unread_handoff_is_requeued_when_its_worker_leaves(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, worker)
@@ -262,7 +262,7 @@ def test_what_was_handed_over_and_never_read_goes_back_with_the_worker(store: St
         assert (state(store, job), row(store, job).excused) == (State.QUEUED, 1)
 
 
-def test_what_was_handed_to_a_former_self_is_not_run(store: Store) -> None:
+def test_a_job_handed_to_a_workers_earlier_registration_is_not_run(store: Store) -> None:
     former, worker = sleeper(store), sleeper(store)
     with open_channel(store) as line:
         assert not offer(line, former)

@@ -81,7 +81,7 @@ def test_a_server_that_keeps_its_settings_to_itself_is_not_suspected(server: Red
     assert "last snapshot" in warning
 
 
-def test_check_says_that_a_hidden_eviction_policy_is_unknown(server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_check_reports_a_hidden_eviction_policy_as_unknown(server: RedisServer, monkeypatch: pytest.MonkeyPatch) -> None:
     def check() -> tuple[int, bool]:
         result = CliRunner().invoke(rota, ["check", "--url", server.url()])
         return result.exit_code, "eviction policy is unknown" in result.output

@@ -97,7 +97,7 @@ def test_a_worker_that_is_taken_for_dead_while_it_claims_gets_nothing(store: Sto
 
 
 @pytest.mark.slow
-def test_what_a_claim_does_is_no_more_where_much_is_held(store: Store, keys: Redis) -> None:
+def test_a_claims_cost_does_not_grow_with_the_number_of_held_jobs(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
 
     def cost(tenant: int, held: int) -> int:

@@ -37,7 +37,7 @@ def test_redis_loads_each_script_under_the_digest_of_its_text(server: RedisServe
 
 
 @pytest.mark.slow
-def test_what_a_script_names_is_made_before_it() -> None:
+def test_a_script_defines_every_name_before_using_it() -> None:
     """Lua would take it for a global variable, of which there are none, and would only tell where it comes to it."""
     assert {name: lacking for name in NAMES if (lacking := unmade(script(name).text.decode()))} == {}
 

@@ -56,7 +56,7 @@ pytestmark = pytest.mark.slow
 __all__ = ["store_url"]  # fixtures
 
 
-def test_whatever_is_looked_for_among_many_jobs_is_found_newest_first(store: Store, keys: Redis) -> None:
+def test_every_filter_finds_its_jobs_newest_first_in_a_large_store(store: Store, keys: Redis) -> None:
     rows = crowded(store)
     workers = sorted({each.worker for each in rows.values() if each.worker})
     kinds = [(state,) for state in State] + [(), UNFINISHED, tuple(FINAL), (State.SCHEDULED, State.FAILED)]
@@ -185,7 +185,7 @@ def test_the_oldest_of_a_task_is_found_behind_thousands_of_others_and_at_any_pri
     ]
 
 
-def test_what_flowed_is_counted_to_the_last_job(store: Store) -> None:
+def test_finished_jobs_are_counted_exactly_in_a_large_store(store: Store) -> None:
     worker = join(store)
     put(store, *(new(queue=f"q{number % 3}") for number in range(2_600)))
     moments = Counter[Micros]()

@@ -718,7 +718,7 @@ def test_finish_within_keeps_its_result(work: Work) -> None:
 
 
 @on_drivers("sqlite3")
-def test_what_cannot_join_is_refused(work: Work) -> None:
+def test_a_second_connection_or_store_cannot_join_the_jobs_transaction(work: Work) -> None:
     @work.app.transaction
     def other():
         with closing(sqlite3.connect(":memory:")) as connection:

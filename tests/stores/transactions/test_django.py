@@ -113,7 +113,7 @@ def test_a_failed_atomic_block_raises_djangos_error(sqlite_shop: Shop) -> None:
     assert sqlite_shop.found() == ([], [])
 
 
-def test_what_is_refused_where_the_jobs_are_made_is_not_taken_for_a_store_elsewhere(sqlite_shop: Shop) -> None:
+def test_an_error_in_the_generator_of_enqueue_many_is_not_mistaken_for_a_store_in_another_database(sqlite_shop: Shop) -> None:
     """The jobs would be lost without a word: who made them has made some already."""
 
     def calls() -> Iterator[tuple[int]]:

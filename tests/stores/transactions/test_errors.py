@@ -23,7 +23,7 @@ from stores.transactions.drivers import POSTGRES, an_engine, driven, path_of
 @pytest.mark.parametrize(
     "what", ["sqlite:///jobs.db", 7, object(), sqlite3, sqlite3.Connection], ids=("url", "number", "object", "module", "class")
 )
-def test_what_is_no_connection_is_refused_where_it_is_given(what: Any) -> None:
+def test_an_unsupported_connection_is_refused_by_using_and_within(what: Any) -> None:
     with Rota("memory://") as app:
         with pytest.raises(ConfigError, match=r"connection=.* is not a supported connection: Rota supports psycopg, asyncpg"):
             app.named("t").using(connection=what)
@@ -127,7 +127,9 @@ def test_in_eager_mode_the_connection_is_looked_at_and_the_task_function_runs_at
     "error", [FileNotFoundError("orders.csv"), psycopg.OperationalError("elsewhere")], ids=("file", "driver")
 )
 @pytest.mark.slow(unless="file-asyncpg")
-def test_what_is_raised_where_the_jobs_are_made_stays_what_it_is(name: str, error: Exception, postgres_shop: Shop) -> None:
+def test_an_error_in_the_generator_of_enqueue_many_propagates_unchanged(
+    name: str, error: Exception, postgres_shop: Shop
+) -> None:
     opener, blocking_one = POSTGRES[name]
 
     def calls(many: int) -> Iterator[tuple[int]]:

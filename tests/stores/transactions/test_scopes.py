@@ -150,7 +150,7 @@ def test_tasks_that_begin_inside_take_turns_and_others_are_not_in_it(postgres_sh
 
 
 @pytest.mark.slow
-def test_what_one_thread_undoes_in_a_block_is_not_what_another_enqueued(postgres_shop: Shop) -> None:
+def test_one_threads_rollback_in_a_block_keeps_another_threads_jobs(postgres_shop: Shop) -> None:
     """Both make a savepoint on the same connection, since they enqueue more than is sent at once."""
     inside, go_on = threading.Event(), threading.Event()
 
@@ -197,7 +197,7 @@ def scoped(url: str) -> Iterator[tuple[Any, Callable[[], Any]]]:
 
 @pytest.mark.parametrize("opened", [djangos_proxy, scoped], ids=["Django's connection", "a scoped_session"])
 @pytest.mark.slow
-def test_what_stands_for_another_connection_in_each_thread_keeps_no_thread_waiting(
+def test_a_thread_local_connection_proxy_does_not_block_other_threads(
     postgres_shop: Shop, opened: Callable[[str], Any]
 ) -> None:
     """One that waits for a key would keep that from being given back."""

@@ -175,7 +175,7 @@ def test_gather_takes_no_dicts(app):
     assert "takes a tuple" in job.refresh().reason
 
 
-def test_what_would_give_wrong_results_is_refused(app):
+def test_map_refuses_a_task_without_results_or_with_a_unique_key(app):
     with pytest.raises(ConfigError, match="keep_result"):
         app.task(name="unkept")(lambda number: number).map([1])
     with pytest.raises(ConfigError, match="omit key"):
@@ -183,7 +183,7 @@ def test_what_would_give_wrong_results_is_refused(app):
 
 
 @pytest.mark.slow
-def test_a_map_that_is_dropped_or_has_no_worker_says_so(app, caplog, monkeypatch):
+def test_a_map_that_is_dropped_or_has_no_worker_logs_a_warning(app, caplog, monkeypatch):
     inverse = inverse_of(app)
     inverse.map([1])
     gc.collect()

@@ -93,7 +93,7 @@ def test_eager_mode_runs_a_job_for_each_message():
         (None, {}, "needs the key"),
     ],
 )
-def test_what_a_message_cannot_start_is_refused(app, options, given, error):
+def test_posting_to_a_key_with_invalid_options_is_refused(app, options, given, error):
     session = declare(app, [])
     with pytest.raises(ConfigError, match=error):
         (app.tasks["session"] if options is None else session.using(**options)).post("event", **{"args": ("ada",)} | given)

@@ -72,7 +72,7 @@ def test_a_late_worker_does_not_change_the_outcome(app, shop):
     assert (early.result(), late.result()) == (["paid"], [])
 
 
-def test_what_is_there_is_in_time_for_a_duration_but_not_for_an_earlier_time(app):
+def test_a_waiting_message_is_in_time_for_a_duration_but_not_for_an_earlier_time(app):
     past = app.clock.now - timedelta(seconds=1)
 
     @app.task(keep_result=True)

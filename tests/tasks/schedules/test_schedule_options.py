@@ -77,7 +77,7 @@ def test_the_fairness_key_sees_the_saved_context_and_survives_an_error(deploy, c
     assert "keeps its last fairness key" in caplog.text
 
 
-def test_what_an_earlier_release_saved_or_edited_stays(deploy):
+def test_the_options_of_a_schedule_saved_or_edited_by_an_earlier_release_are_kept(deploy):
     old = deploy()
     old.tasks["poll"].save_schedule(HOURLY, 3)
     change_job(old, queue="edited")

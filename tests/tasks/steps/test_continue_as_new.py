@@ -224,7 +224,7 @@ def test_a_strict_job_that_skips_its_steps_does_not_continue(app):
     assert "skipped the saved step 'day'" in job.refresh().reason
 
 
-def test_misuse_fails_the_job_and_says_why(app):
+def test_misuse_of_continue_as_new_fails_the_job_with_the_reason(app):
     @app.task(max_attempts=1)
     def loop(where: str) -> None:
         job = current_job()
@@ -241,7 +241,7 @@ def test_misuse_fails_the_job_and_says_why(app):
         assert (job.refresh().status, words in job.reason) == ("failed", True), job.reason
 
 
-def test_eager_mode_says_that_it_cannot():
+def test_eager_mode_refuses_continue_as_new():
     with Rota("memory://", eager=True) as app:
         assert "eager mode" in app.task(lambda: current_job().continue_as_new(), name="loop").enqueue().reason
 

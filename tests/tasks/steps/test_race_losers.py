@@ -52,7 +52,7 @@ def cart(app):
 
 
 @pytest.mark.all_stores
-def test_what_arrived_first_wins_and_the_loser_stays_unread(app, cart):
+def test_the_earlier_of_a_message_and_a_signal_wins_and_the_loser_stays_unread(app, cart):
     job = cart.enqueue()
     app.drain()
     job.post("item", "tea"), job.post("item", "milk"), job.signal("checkout"), job.post("item", "jam")

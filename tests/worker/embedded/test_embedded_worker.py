@@ -78,7 +78,7 @@ def test_it_begins_once(app: Rota) -> None:
         worker.start()
 
 
-def test_what_cannot_be_right_is_refused_as_it_begins(app: Rota) -> None:
+def test_an_embedded_worker_refuses_invalid_settings_as_it_starts(app: Rota) -> None:
     with pytest.raises(ConfigError, match="an integer of at least 1"), app.beside(concurrency=0):
         pass
     with pytest.raises(ConfigError, match="no store is known"), Rota("nothing://").beside():

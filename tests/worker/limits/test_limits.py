@@ -83,7 +83,7 @@ def test_held_jobs_block_no_other_jobs(app: Rota) -> None:
 
 @pytest.mark.slow
 @pytest.mark.full(unless="sqlite|redis")
-def test_what_a_limit_holds_goes_on_when_no_claim_has_met_it_full_for_a_while(app: Rota) -> None:
+def test_held_jobs_keep_starting_without_a_poll_when_no_claim_finds_the_limit_full(app: Rota) -> None:
     """Each claim lets in just as many as have ended, and holds nobody anew."""
 
     @app.task(concurrency=4)

@@ -190,7 +190,7 @@ def test_a_task_function_that_holds_pythons_lock_for_longer_than_the_lease_is_no
 
 
 @pytest.mark.slow
-def test_what_was_frozen_as_a_whole_goes_on_as_it_was(launcher: Launcher, app: Rota) -> None:
+def test_a_supervisor_frozen_with_its_workers_kills_none_after_resuming(launcher: Launcher, app: Rota) -> None:
     """As a container that is paused, or a machine that sleeps: the supervisor knows that it was held up itself."""
     parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
     pids = launcher.working(2)

@@ -56,9 +56,7 @@ def test_a_hang_up_ends_no_supervisor(launcher: Launcher, app: Rota, early: Earl
 
 
 @pytest.mark.parametrize("number", [signal.SIGHUP, signal.SIGINT])
-def test_what_a_terminal_sends_to_all_a_worker_leaves_to_its_supervisor(
-    launcher: Launcher, app: Rota, early: Early, number: int
-) -> None:
+def test_a_worker_leaves_terminal_signals_to_its_supervisor(launcher: Launcher, app: Rota, early: Early, number: int) -> None:
     parent = early("--processes", "1", number=number, at="rota.cli.group", within="child")
     launcher.working(1)
     assert parent.stopped() == 0

@@ -69,7 +69,7 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(
 
 
 @pytest.mark.slow
-def test_what_is_due_while_its_successor_cannot_start_goes_on_working(launcher: Launcher, app: Rota) -> None:
+def test_a_worker_due_for_recycling_keeps_working_while_its_successor_cannot_start(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--max-jobs", "1")
     [first] = launcher.working(1)
     good = (launcher.folder / "shop.py").read_text()

@@ -100,7 +100,7 @@ def test_one_that_does_not_load_at_the_start_is_no_end_either(launcher: Launcher
     assert parent.stopped() == 0
 
 
-def test_what_is_missing_for_it_is_named(launcher: Launcher, package: Path) -> None:
+def test_reload_without_watchfiles_names_the_missing_package(launcher: Launcher, package: Path) -> None:
     (launcher.folder / "without.py").write_text(
         "import sys\nsys.modules['watchfiles'] = None\nfrom rota.cli import main\nmain()\n"
     )

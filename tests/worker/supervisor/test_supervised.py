@@ -175,7 +175,7 @@ sys.exit(Supervisor(SupervisorConfig(["./begin", *sys.argv[1:]])).run())
 
 
 @pytest.mark.slow
-def test_what_the_system_cannot_start_is_tried_again(launcher: Launcher, app: Rota) -> None:
+def test_a_worker_process_that_cannot_be_started_is_tried_again(launcher: Launcher, app: Rota) -> None:
     """As while a deploy has taken away the interpreter, or where there are too many processes."""
     (launcher.folder / "late.py").write_text(LATE)
     parent = launcher.start(module="late")

@@ -35,7 +35,7 @@ from support.redis_servers import RedisServer
 pytestmark = pytest.mark.slow
 
 
-def test_what_is_put_right_although_nothing_is_missing_stays_as_it_is(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_repairing_an_undamaged_store_changes_no_data(server: RedisServer, store: Store, keys: Redis) -> None:
     mixed(store)
     before = everything(server)
     keys.hset("{rota}:damage", "since", NOW)

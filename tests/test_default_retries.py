@@ -1,4 +1,4 @@
-"""The scenario that Rota's defaults come from: five jobs, worked at chosen moments, come out to the letter."""
+"""The default retries, in the scenario that they come from: five jobs, run at chosen times, print an exact transcript."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ at 100000000: nothing due
 
 
 @pytest.mark.parametrize("clock", [None, lambda: START], ids=["the store's clock", "the scenario's clock"])
-def test_the_guides_transcript_is_reproduced_exactly(store_url: str, clock: None, capsys: pytest.CaptureFixture[str]) -> None:
+def test_failed_jobs_get_five_attempts_with_backoff(store_url: str, clock: None, capsys: pytest.CaptureFixture[str]) -> None:
     with Rota(store_url, clock=clock, keep_succeeded=0) as app:
 
         @app.task(name="greet")
@@ -62,7 +62,7 @@ def test_the_guides_transcript_is_reproduced_exactly(store_url: str, clock: None
 
 
 def _rows_left(app: Rota) -> str:
-    """The jobs still in the store, oldest first, as the guide shows rows."""
+    """The jobs still in the store, oldest first, in the format of the transcript."""
     rows = [
         f'{{ "attempts":"{job.attempt}" "failure":"{job.reason or ""}" "name":"{job.task}" "queue":"{job.queue}" }}'
         for job in reversed(app.jobs())
