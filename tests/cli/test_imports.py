@@ -1,4 +1,4 @@
-"""`rota --help` and the supervisor load neither the app nor optional dependencies."""
+"""`rota --help` and the supervisor load neither the app, nor optional dependencies, nor commands that they do not run."""
 
 from __future__ import annotations
 
@@ -43,6 +43,13 @@ def test_help_loads_neither_the_app_nor_heavy_dependencies(tmp_path: Path) -> No
     assert not modules & (HEAVY | {"shop"})
 
 
+def test_help_loads_no_command(tmp_path: Path) -> None:
+    modules = modules_loaded_by("--help", folder=tmp_path)
+    assert "rota.cli.group" in modules
+    assert {name for name in modules if name.startswith("rota.cli.commands")} == set()
+
+
+@pytest.mark.slow
 def test_the_supervisor_loads_neither_the_app_nor_other_commands(tmp_path: Path) -> None:
     (tmp_path / "shop.py").write_text(STOP_SUPERVISOR)
     modules = modules_loaded_by("worker", "--processes", "1", folder=tmp_path)

@@ -13,7 +13,7 @@ TESTS = Path(__file__).parents[1]
 ONLY_QUICK = {
     "admin/health": ("alerts", "outages", "severities"),
     "celery_backend": ("main_path",),
-    "cli": ("help", "jobs", "reference"),
+    "cli": ("help", "imports", "jobs", "reference"),
     "dashboard": ("actions", "request_checks"),
     "django_backend": ("core_backend",),
     "http_api": ("enqueue", "grants"),

@@ -23,40 +23,42 @@ from rota.errors import RotaError
 
 _SECTIONS = {
     "Run": {
-        "worker": "rota.cli.commands.worker:worker",
-        "send": "rota.cli.commands.send:send",
-        "api": "rota.cli.commands.api:api",
-        "celery": "rota.cli.commands.celery:celery",
+        "worker": "Start a worker.",
+        "send": "Enqueue a job by task name.",
+        "api": "Serve the HTTP API.",
+        "celery": "Run a Celery application on Rota.",
     },
     "Inspect and manage": {
-        "jobs": "rota.cli.commands.jobs.list:jobs",
-        "queues": "rota.cli.commands.queues:queues",
-        "tasks": "rota.cli.commands.tasks:tasks",
-        "workers": "rota.cli.commands.workers:workers",
-        "limits": "rota.cli.commands.limits:limits",
-        "schedules": "rota.cli.commands.schedules:schedules",
-        "keys": "rota.cli.commands.keys:keys",
+        "jobs": "List, show, explain, retry, cancel, delete and edit jobs.",
+        "queues": "List queues; pause and resume them.",
+        "tasks": "List tasks; pause and resume them.",
+        "workers": "List workers; quiet, resume and stop them.",
+        "limits": "List and override concurrency and rate limits.",
+        "schedules": "List, add, change and pause schedules.",
+        "keys": "List and release lasting unique keys.",
     },
     "Monitor": {
-        "check": "rota.cli.commands.check:check",
-        "stats": "rota.cli.commands.stats:stats",
-        "top": "rota.cli.commands.top.command:top",
-        "dashboard": "rota.cli.commands.dashboard:dashboard",
-        "metrics": "rota.cli.commands.metrics:metrics",
-        "audit": "rota.cli.commands.audit:audit",
+        "check": "Run a health check; exit with status 1 on a problem.",
+        "stats": "Show job counts by queue and state, and workers.",
+        "top": "Watch queues, workers, limits and failures live.",
+        "dashboard": "Serve the web dashboard.",
+        "metrics": "Print or serve Prometheus metrics.",
+        "audit": "List who changed what.",
     },
     "Maintain": {
-        "migrate": "rota.cli.commands.migrate:migrate",
-        "purge": "rota.cli.commands.purge:purge",
-        "move": "rota.cli.commands.move:move",
+        "migrate": "Create or upgrade the store's schema.",
+        "purge": "Delete old finished jobs.",
+        "move": "Move all jobs to another store.",
     },
     "Try out": {
-        "demo": "rota.cli.commands.demo:demo",
-        "bench": "rota.cli.commands.bench:bench",
+        "demo": "Run a sample workload and verify every job.",
+        "bench": "Run the benchmarks (needs a source checkout).",
     },
 }
-"""Where each command is defined, by its heading in the help."""
-_MODULES = {name: path for commands in _SECTIONS.values() for name, path in commands.items()}
+"""Each command's summary, by its heading in the help. The summaries are here so that the help imports no command."""
+_SUMMARIES = {name: summary for commands in _SECTIONS.values() for name, summary in commands.items()}
+_MODULES = {"jobs": "jobs.list", "top": "top.command"}
+"""The modules in `rota.cli.commands` that are not named after their command."""
 _ELSEWHERE = {
     **{name: f"Use `rota jobs {name}`." for name in ("retry", "cancel", "delete", "edit", "show", "explain", "logs", "signal")},
     **{name: f"Use `rota queues {name}`, `rota tasks {name}` or `rota schedules {name}`." for name in ("pause", "resume")},
@@ -80,21 +82,21 @@ class LazyGroup(click.Group):
     """A command group that imports each command on demand."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:
-        return list(_MODULES)
+        return list(_SUMMARIES)
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:
-        if cmd_name not in _MODULES:
+        if cmd_name not in _SUMMARIES:
             return None
-        module, _, name = _MODULES[cmd_name].partition(":")
-        command: click.Command = getattr(import_module(module), name)
+        module = import_module("rota.cli.commands." + _MODULES.get(cmd_name, cmd_name))
+        command: click.Command = getattr(module, cmd_name)
+        command.short_help = _SUMMARIES[cmd_name]  # for shell completion and the manual
         return command
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        width = max(map(len, _MODULES))
-        for heading, names in _SECTIONS.items():
-            commands = [(name, command) for name in names if (command := self.get_command(ctx, name)) is not None]
+        width = max(map(len, _SUMMARIES))
+        for heading, commands in _SECTIONS.items():
             with formatter.section(heading):
-                formatter.write_dl([(name.ljust(width), each.get_short_help_str(formatter.width)) for name, each in commands])
+                formatter.write_dl([(name.ljust(width), summary) for name, summary in commands.items()])
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has warned

@@ -17,7 +17,7 @@ SECRET_VARIABLE = "ROTA_API_SECRET"  # noqa: S105
 _MIN_TOKEN = 16
 
 
-@click.command(short_help="Serve the HTTP API.")
+@click.command()
 @click.option("--host", default="127.0.0.1", show_default=True, metavar="HOST", help="The address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65535), default=8766, show_default=True, help="The port; 0 picks a free one.")
 @click.option("--root-path", metavar="PATH", help="The path that a proxy removes from each request, such as /api.")

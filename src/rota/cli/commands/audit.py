@@ -20,7 +20,7 @@ _COLUMNS = (
 )
 
 
-@click.command(short_help="List who changed what.")
+@click.command()
 @click.option("--job", metavar="ID", help="Only the changes of this job. A deleted job needs its full id.")
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of changes.")
 @click.option("--before", type=int, metavar="NEXT", help="List older changes: pass the previous page's `next`.")

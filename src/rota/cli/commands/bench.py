@@ -12,7 +12,7 @@ import click
 import rota
 
 
-@click.command(short_help="Run the benchmarks (needs a source checkout).", context_settings={"ignore_unknown_options": True})
+@click.command(context_settings={"ignore_unknown_options": True})
 @click.argument("options", nargs=-1, type=click.UNPROCESSED)
 @click.pass_context
 def bench(ctx: click.Context, options: tuple[str, ...]) -> None:

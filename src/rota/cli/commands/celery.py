@@ -6,7 +6,6 @@ import click
 
 
 @click.command(
-    short_help="Run a Celery application on Rota.",
     context_settings={"ignore_unknown_options": True, "allow_interspersed_args": False},
 )
 @click.argument("args", nargs=-1, type=click.UNPROCESSED)

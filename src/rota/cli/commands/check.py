@@ -31,7 +31,7 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
 """The facts of a store on a cluster that list prefixes, and the other primaries on which they land."""
 
 
-@click.command(short_help="Run a health check; exit with status 1 on a problem.", context_settings={"allow_extra_args": True})
+@click.command(context_settings={"allow_extra_args": True})
 @click.option(
     "--max-wait",
     cls=Repeatable,

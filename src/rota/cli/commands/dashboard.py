@@ -21,7 +21,7 @@ from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 
 
-@click.command(short_help="Serve the web dashboard.")
+@click.command()
 @click.option("--host", default="127.0.0.1", show_default=True, metavar="HOST", help="The address to listen on.")
 @click.option("--port", type=click.IntRange(0, 65535), default=8765, show_default=True, help="The port; 0 picks a free one.")
 @click.option("--prefix", default="", metavar="PATH", help="The path under which a proxy passes requests on, such as /rota.")

@@ -11,7 +11,7 @@ from rota._utils.os_signals import TERMINATE, interrupt
 from rota.cli.params import duration
 
 
-@click.command(short_help="Run a sample workload and verify every job.")
+@click.command()
 @click.option("--url", metavar="URL", help="Store URL. Default: a temporary SQLite file.")
 @click.option(
     "--seconds",

@@ -16,7 +16,7 @@ from rota.stores.previews import previews
 COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("status", drop=1), Column("until"))
 
 
-@click.group(invoke_without_command=True, short_help="List and release lasting unique keys.", subcommand_metavar="[COMMAND]")
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--task", help="Only the keys of this task.")
 @click.option("--key", help="With --task: only this key.")
 @click.option("--limit", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")

@@ -30,9 +30,7 @@ COLUMNS = (
 )
 
 
-@click.group(
-    invoke_without_command=True, short_help="List and override concurrency and rate limits.", subcommand_metavar="[COMMAND]"
-)
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--limit", "max_rows", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
 @json_option
 @app_or_url_options

@@ -17,7 +17,7 @@ from rota.metrics.collector import ExistingStoreCollector, alert_rules, client_l
 _LOOPBACK = "127.0.0.1"
 
 
-@click.command(short_help="Print or serve Prometheus metrics.")
+@click.command()
 @click.option("--port", type=click.IntRange(0, 65535), metavar="PORT", help="Serve over HTTP on this port; 0 picks a free one.")
 @click.option("--host", metavar="ADDRESS", help=f"Listen on this address, with --port. Default: {_LOOPBACK}.")
 @click.option("--alert-rules", "print_rules", is_flag=True, help="Print the bundled Prometheus alert rules instead.")

@@ -32,7 +32,7 @@ class CheckFailed(click.ClickException):
         click.echo(f"rota: cannot check for pending migrations: {self.message}", err=True)
 
 
-@click.command(short_help="Create or upgrade the store's schema.")
+@click.command()
 @click.option("--plan", is_flag=True, help="Show pending migrations and their effect on running workers. Changes nothing.")
 @click.option(
     "--check",

@@ -29,7 +29,7 @@ _RESUME_HINT = (
 )
 
 
-@click.command(short_help="Move all jobs to another store.")
+@click.command()
 @click.option("--from", "source", metavar="URL", required=True, help="Source store, such as sqlite:///jobs.db.")
 @click.option("--to", "target", metavar="URL", help="Target store. It must have no jobs.")
 @click.option("--dry-run", is_flag=True, help="Show what would be moved, or what prevents the move.")

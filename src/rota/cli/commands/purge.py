@@ -30,7 +30,7 @@ _PHASE_LABELS = {RepairPhase.JOBS: "scanned", RepairPhase.FINDERS: "found", Repa
 _RESUME_HINT = "The repair is incomplete: run the same command again to resume it, or let a worker finish it"
 
 
-@click.command(short_help="Delete old finished jobs.")
+@click.command()
 @click.option("--succeeded", type=duration, help="Delete jobs that succeeded longer ago than this, such as 1d.")
 @click.option("--failed", type=duration, help="Delete jobs that failed longer ago than this.")
 @click.option("--cancelled", type=duration, help="Delete jobs that were cancelled longer ago than this.")

@@ -25,7 +25,7 @@ from rota.model import State
 from rota.rules.queues.pauses import ALL_QUEUES, EVERY, resume_command
 
 
-@click.group(invoke_without_command=True, short_help="List queues; pause and resume them.", subcommand_metavar="[COMMAND]")
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @json_option
 @app_or_url_options
 @click.pass_context

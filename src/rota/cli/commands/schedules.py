@@ -55,7 +55,7 @@ _TABLE_LIMIT = 100
 C = TypeVar("C", bound=Callable[..., Any])
 
 
-@click.group(invoke_without_command=True, short_help="List, add, change and pause schedules.", subcommand_metavar="[COMMAND]")
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--task", help="Only the schedules of this task.")
 @click.option("--search", metavar="TEXT", help="Only schedules whose task or name contains this text.")
 @click.option("--limit", type=click.IntRange(min=1), help=f"Maximum to list. Default: {_TABLE_LIMIT}, or all with --json.")

@@ -50,7 +50,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
     return values or None
 
 
-@click.command(short_help="Enqueue a job by task name.")
+@click.command()
 @click.argument("name")
 @click.argument("args", nargs=-1)
 @click.option("--json-args", metavar="JSON", help="Positional arguments as one JSON list, instead of ARGS.")

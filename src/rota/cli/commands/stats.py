@@ -34,7 +34,7 @@ def _period(text: str) -> float:
     return seconds
 
 
-@click.command(short_help="Show job counts by queue and state, and workers.")
+@click.command()
 @click.option(
     "--by",
     type=click.Choice(["task", "queue"], case_sensitive=False),

@@ -27,7 +27,7 @@ _COLUMNS = (
 )
 
 
-@click.group(invoke_without_command=True, short_help="List tasks; pause and resume them.", subcommand_metavar="[COMMAND]")
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @json_option
 @app_or_url_options
 @click.pass_context

@@ -91,7 +91,7 @@ class WorkerCommand(click.Command):
                 formatter.write_dl([record for name in names if (record := records.get(name))])
 
 
-@click.command(cls=WorkerCommand, short_help="Start a worker.")
+@click.command(cls=WorkerCommand)
 @app_options
 @click.option(
     "--queues",

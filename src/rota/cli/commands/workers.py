@@ -52,9 +52,7 @@ _JOBS = (
 )
 
 
-@click.group(
-    invoke_without_command=True, short_help="List workers; quiet, resume and stop them.", subcommand_metavar="[COMMAND]"
-)
+@click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--limit", type=click.IntRange(min=1), default=1000, show_default=True, help="Maximum number of running jobs.")
 @json_option
 @app_or_url_options

@@ -91,7 +91,6 @@ _MAX_READ = 200_000
 
 @click.group(
     invoke_without_command=True,
-    short_help="List, show, explain, retry, cancel, delete and edit jobs.",
     subcommand_metavar="[COMMAND]",
 )
 @filter_options

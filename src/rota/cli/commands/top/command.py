@@ -32,7 +32,7 @@ _WINDOW = (5.0, 60.0)
 """Bounds, in seconds, of the window over which rates are averaged. Within them it equals the refresh interval."""
 
 
-@click.command(short_help="Watch queues, workers, limits and failures live.")
+@click.command()
 @click.option("--interval", type=duration, default="2s", show_default=True, help="Minimum time between refreshes.")
 @click.option("--once", is_flag=True, help="Print one snapshot and exit.")
 @click.option("--json", "as_json", is_flag=True, help="Print one snapshot as JSON and exit.")
