@@ -9,8 +9,6 @@ from pathlib import Path
 
 import pytest
 
-pytestmark = pytest.mark.slow
-
 HEAVY = {
     "asyncio",
     "click",
@@ -42,10 +40,12 @@ def loaded(code: str) -> set[str]:
     return set(json.loads(python(MODULES.format(code=code))))
 
 
+@pytest.mark.slow
 def test_importing_loads_nothing_heavy() -> None:
     assert loaded("import rota") & HEAVY == loaded("") & HEAVY
 
 
+@pytest.mark.slow
 def test_declaring_tasks_loads_nothing_heavy_either() -> None:
     code = """
 from rota import Rota, retries
@@ -63,11 +63,33 @@ app.close()
     assert loaded(code) & HEAVY == loaded("") & HEAVY
 
 
+@pytest.mark.slow
 def test_enqueueing_on_sqlite_loads_no_event_loop() -> None:
     code = "from rota import Rota; app = Rota('memory://'); app.send('t', 1); app.close()"
     assert loaded(code) & {"asyncio", "psycopg", "click", "rich"} == set()
 
 
+def test_enqueueing_on_sqlite_loads_neither_hashlib_nor_secrets(tmp_path: Path) -> None:
+    """Both load OpenSSL, which takes megabytes."""
+    url = f"sqlite:///{tmp_path}/jobs.db"
+    code = f"""
+from rota import Rota
+app = Rota({url!r})
+
+@app.task(name="ring")
+def ring(times: int) -> None: ...
+
+ring.enqueue(1)
+ring.using(delay=5, key="k").enqueue(2)
+app.send("ring", 3)
+app.close()
+"""
+    modules = loaded(code)
+    assert "rota.stores.sqlite" in modules
+    assert modules & {"hashlib", "secrets"} == set()
+
+
+@pytest.mark.slow
 def test_a_worker_loads_only_what_running_jobs_takes(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path}/jobs.db"
     python(f"from rota import Rota; app = Rota({url!r}); app.send('ring'); app.close()")

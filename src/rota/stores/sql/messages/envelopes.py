@@ -20,7 +20,6 @@ import sys
 from collections.abc import Sequence
 from contextlib import suppress
 from functools import partial
-from hashlib import sha256
 from operator import attrgetter
 from typing import NamedTuple
 
@@ -174,6 +173,8 @@ def _lock_steps(key: KeyName) -> Steps[None]:
     lock, another transaction could start a job with earlier messages. If that job ended without reading them, they would be
     delivered after a later message.
     """
+    from hashlib import sha256  # imported late: it loads megabytes of OpenSSL
+
     name = "lock " + sha256(as_json(key).encode(errors="surrogatepass")).hexdigest()
     yield "lock_key", {"name": name}
     yield "delete_kept", {"names": [name]}
