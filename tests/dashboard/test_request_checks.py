@@ -50,6 +50,12 @@ def test_a_request_without_an_origin_needs_the_browsers_word():
         check_same_origin(request(""), [])
 
 
+def test_a_post_from_another_port_of_the_same_host_is_refused():
+    check_same_origin(request("jobs.test:8000", method="POST", headers={"Origin": "http://jobs.test:8000"}), [])
+    with pytest.raises(Forbidden):
+        check_same_origin(request("jobs.test:8000", method="POST", headers={"Origin": "http://jobs.test:9000"}), [])
+
+
 @pytest.mark.parametrize("options", [{}, {"base_url": "https://jobs.test"}, {"headers": {"X-Forwarded-Proto": "https"}}])
 def test_the_cookie_of_a_token_is_secure_over_https(options):
     login = TokenLogin()

@@ -9,6 +9,7 @@ from rota.http.access import SCOPED_OPTIONS, Grant
 from rota.http.problems import HttpError
 from rota.model.batches import Group, group_in, with_group
 from rota.model.context_facts import OWNER
+from rota.rules.options import NAME_LIMIT
 from rota.testing.contract.helpers import new
 
 
@@ -48,6 +49,15 @@ def test_a_key_is_checked_before_it_is_scoped_and_a_fairness_key_may_be_a_number
     assert scopes.scoped_options(ada, {"fair": 7}) == {"fair": "rota.user:ada:7"}
     with pytest.raises(HttpError):
         scopes.scoped_options(ada, {"key": ""})
+
+
+def test_two_users_with_the_same_long_key_get_a_job_each(memory):
+    def enqueue(user):
+        options = scopes.scoped_options(Grant(user, own=True), {"key": "k" * NAME_LIMIT})
+        return memory.named("export").using(**options).enqueue()
+
+    ada, bo, repeat = map(enqueue, ("ada", "bo", "ada"))
+    assert (bo.existed, repeat.existed, repeat.id) == (False, True, ada.id)
 
 
 def test_unnamed_arguments_do_not_stand_for_a_fixed_keyword(memory):

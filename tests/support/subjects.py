@@ -16,7 +16,7 @@ ONLY_QUICK = {
     "cli": ("help", "imports", "jobs", "reference"),
     "dashboard": ("actions", "request_checks"),
     "django_backend": ("core_backend",),
-    "http_api": ("enqueue", "grants"),
+    "http_api": ("enqueue", "grants", "listing"),
     "mail": ("sending", "transports"),
     "metrics": ("exposition",),
     "simulation": ("cost",),

@@ -3,6 +3,7 @@
 import asyncio
 import io
 import itertools
+import random
 import threading
 from collections import defaultdict
 from contextlib import contextmanager
@@ -87,6 +88,24 @@ def test_a_change_is_found_at_any_depth(holder):
     assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (True, True)
     rows[0] = 2
     assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (False, False)
+
+
+@pytest.mark.parametrize("seed", range(8))
+def test_a_change_is_found_in_a_slot_of_any_base_class(seed):
+    rng, kind, names = random.Random(seed), object, []
+    for level in range(rng.randint(2, 4)):
+        slots = [f"slot_{level}_{number}" for number in range(rng.randint(0 if level else 1, 2))]
+        has_dict = level > 0 and rng.random() < 0.3
+        kind = type(f"Level{level}", (kind,), {} if has_dict else {"__slots__": slots})
+        names += slots
+    value = kind()
+    for name in names:
+        setattr(value, name, [1])
+    for name in names:
+        inputs = noted(load, value)
+        assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (True, True), name
+        getattr(value, name)[0] = 2
+        assert (inputs.are_fresh(LASTING), inputs.seem_untouched(LASTING)) == (False, False), name
 
 
 def test_an_attribute_that_is_reassigned_is_a_change():

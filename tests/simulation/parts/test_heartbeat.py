@@ -109,6 +109,26 @@ def test_lost_jobs_are_stopped_before_the_lease_counts_as_renewed(parts):
     assert (owned, worker.registration.owns(worker.id)) == ([False], True)
 
 
+@pytest.mark.parametrize("renewal", ["beat", "join"], ids=["heartbeat", "rejoin"])
+def test_a_lease_counts_from_the_request_and_not_from_its_late_reply(parts, renewal):
+    worker, late_replies = parts(), []
+    worker.sleep(1)
+    if renewal == "join":
+        worker.store.leave(worker.id)
+
+    def script(call, message):
+        if (call, message) == (renewal, "replies"):
+            late_replies.append(call)
+            return LEASE / 2
+        return None if call == "beat" and late_replies else 0.0
+
+    worker.link.inject(script)
+    beat(worker, LEASE - 0.1)
+    assert (len(late_replies), worker.registration.owns(worker.id)) == (1, True)
+    worker.sleep(0.2)
+    assert not worker.registration.owns(worker.id)
+
+
 def test_a_worker_that_the_store_has_dropped_stops_its_old_jobs_and_rejoins(parts):
     worker = parts()
     [old], id, new = worker.hold(), worker.id, []
