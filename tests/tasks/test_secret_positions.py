@@ -58,7 +58,8 @@ def test_without_the_tasks_code_a_limits_default_name_shows_that_its_key_is_secr
 def test_a_key_of_several_plain_arguments_is_shown(app):
     held, redactor = held_job(app, PLAIN_NAMES), Redactor(app.tasks)
     assert redactor.job(held.row).fair == held.row.fair
-    assert redactor.sentences(held.explain()) == held.explain().sentences
+    explanation = held.explain()
+    assert redactor.sentences(explanation) == explanation.sentences
 
 
 def test_only_the_secret_is_hidden_at_any_position_and_depth_of_a_call(app):
