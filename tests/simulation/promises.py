@@ -137,7 +137,7 @@ class Promises:
         self._reserved: dict[tuple[Link, str], tuple[Reply, int]] = {}
         """Each job's latest reservation on a worker, and how often it has missed its start since the claim."""
         self._held: dict[str, JobRow] = {}
-        """The jobs that a limit has held since their last claim. It may have requeued them."""
+        """The jobs that a limit has held, as they were then. It may have requeued them since."""
         self._held_at: dict[str, float] = {}
         """When each job was first held."""
 
@@ -177,10 +177,7 @@ class Promises:
         if claimed := getattr(result, "claimed", None):
             self.note(f"{link.process.name} claims {[self.specs[job.id].number for job in claimed]}")
             self._check_claims([job.id for job in claimed])
-            for job in claimed:
-                self._held.pop(job.id, None)
-            if name in ("admit", "finish"):  # a batch collects its other items wherever they wait
-                self._check_held_jobs_are_claimed_first(claimed)
+            self._check_held_jobs_are_claimed_first(claimed)
         if name == "admit" and result.held:
             for row in self._store.find(Filter((State.HELD,)), 10_000):
                 self._held[row.id] = row
@@ -313,7 +310,8 @@ class Promises:
                 continue
             rivals = [row for row in self._held.values() if self.specs[row.id].partition == spec.partition]
             earlier = [row.id for row in rivals if row.queue == job.queue and _position(row) < _position(job)]
-            passed = [self.specs[row.id].number for row in self._store.get(earlier) if row.state in (State.HELD, State.QUEUED)]
+            unclaimed = [row for row in self._store.get(earlier) if row.claim == self._held[row.id].claim]
+            passed = [self.specs[row.id].number for row in unclaimed if not row.state.final]
             self.require(not passed, f"order: job {spec.number} was claimed before the held jobs {sorted(passed)}")
 
     def check_held_jobs_started_first(self) -> None:
