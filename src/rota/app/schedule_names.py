@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
-from typing import TYPE_CHECKING
+from functools import partial
+from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
@@ -62,38 +63,48 @@ def listed_in_public(
     if name is not None and (wanted.task is not None or name.startswith(SCOPED)):
         found = read(replace(wanted, after=None, limit=None))
         return [replace(each, name=name) for each in found if _position(each.task, name) > start][: wanted.limit]
-
-    def choose(keys: list[ScheduleKey]) -> dict[ScheduleKey, str]:
-        given = {(task, _without_prefix(stored)) for task, stored in keys}
-        remaining = sorted(each for each in given if each >= start[:2])
-        if name is not None:
-            remaining = [each for each in remaining if each[1] == name]
-        elif wanted.limit is not None:
-            remaining = remaining[: wanted.limit + 1]  # the last page may have had all schedules of the first name
-        on_page = set(remaining)
-        renamed = _listed_names(client, on_page)
-        listed = {(task, shown) for (task, _), shown in renamed.items()}
-        is_start_deleted = wanted.after not in keys and wanted.after not in listed
-        page = []
-        for key in keys:
-            # The last page had this schedule with its prefix, which it loses if the caller deletes its namesakes.
-            if key == wanted.after or (is_start_deleted and _position(*key) < start):
-                continue
-            shown = renamed.get(key, key[1])
-            position = _position(key[0], shown)
-            if position[:2] in on_page and position > start and name in (None, shown):
-                page.append((position, key, shown))
-        return {key: shown for _, key, shown in sorted(page)[: wanted.limit]}
-
-    return read(replace(wanted, name=None, after=None, limit=None), choose=choose)
+    return read(replace(wanted, name=None, after=None, limit=None), choose=partial(_choose_page, client, wanted, name, start))
 
 
-def _position(task: str, name: str) -> tuple[str, str, bool, str]:
-    """Return the place of a listed name. It needs no stored record, because the caller may have deleted the schedule.
+class _Position(NamedTuple):
+    """The sort key of a listed name. It needs no stored record, because the caller may have deleted the schedule."""
 
-    A name without a prefix is last among its namesakes, because its deletion may pass the name to one of them.
-    """
-    return task, _without_prefix(name), not name.startswith(SCOPED), name
+    given: ScheduleKey
+    """The task, and the name without a tenant's prefix. Schedules that share both are namesakes."""
+    lacks_prefix: bool
+    """A name without a prefix is last among its namesakes, because its deletion may pass the name to one of them."""
+    listed_name: str
+
+
+def _position(task: str, name: str) -> _Position:
+    return _Position((task, _without_prefix(name)), not name.startswith(SCOPED), name)
+
+
+def _choose_page(
+    client: ClientProtocol, wanted: Selection, name: str | None, start: _Position, keys: list[ScheduleKey]
+) -> dict[ScheduleKey, str]:
+    """Return the stored keys of the page that follows `start`, in order, each with the name to list."""
+    given = {(task, _without_prefix(stored)) for task, stored in keys}
+    remaining = sorted(each for each in given if each >= start.given)
+    if name is not None:
+        remaining = [(task, given_name) for task, given_name in remaining if given_name == name]
+    elif wanted.limit is not None:
+        remaining = remaining[: wanted.limit + 1]  # the last page may have had all schedules of the first name
+    on_page = set(remaining)
+    renamed = _listed_names(client, on_page)
+    listed = {(task, shown) for (task, _), shown in renamed.items()}
+    is_start_deleted = wanted.after not in keys and wanted.after not in listed
+    page = []
+    for key in keys:
+        task, stored = key
+        # The last page had this schedule with its prefix, which it loses if the caller deletes its namesakes.
+        if key == wanted.after or (is_start_deleted and _position(task, stored) < start):
+            continue
+        shown = renamed.get(key, stored)
+        position = _position(task, shown)
+        if position.given in on_page and position > start and name in (None, shown):
+            page.append((position, key))
+    return {key: position.listed_name for position, key in sorted(page)[: wanted.limit]}
 
 
 def _name_in_tenant(store: ExtendedStore, task: str, name: str, tenant: Tenant, *, is_public: bool) -> str:
