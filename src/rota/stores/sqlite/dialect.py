@@ -20,6 +20,7 @@ from rota.stores.sqlite.statx import quiet_file_id
 
 _PARAMETER = re.compile(r":([a-z_]+)")
 _RETURNS_ROWS = re.compile(r"\A(?:select|pragma|with)\b|\breturning\b")
+_PACKED = re.compile(r"\bas\s+packed\b")
 
 
 class SqliteDialect:
@@ -55,7 +56,7 @@ class SqliteDialect:
         for text, found in zip(query_statements()[query], answers, strict=True):
             if _returns_rows(text):
                 plain = [[cell.decode() if isinstance(cell, bytes) else cell for cell in row] for row in found]
-                if " as packed\n" in text:  # the only cell holds all rows as a JSON array
+                if _is_packed(text):
                     return list(msgspec.json.decode(plain[0][0]))
                 return list(plain)
         return []
@@ -149,6 +150,15 @@ def _same_file(one: str, other: str) -> bool:
 @cache
 def _returns_rows(statement: str) -> bool:
     return _RETURNS_ROWS.search(statement) is not None
+
+
+@cache
+def _is_packed(statement: str) -> bool:
+    """Return whether the statement names its column `packed`: its only cell then holds all rows as a JSON array.
+
+    The adapters of the caller's connection return no column names, so the name is read from the SQL.
+    """
+    return _PACKED.search(statement) is not None
 
 
 @cache
