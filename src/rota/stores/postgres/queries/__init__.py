@@ -38,6 +38,7 @@ _TYPES = {
     "spared": "integer",
     "job_version": "integer",
     "listener": "bigint",
+    "needed_items": "bigint",
     "poll": "bigint",
     "rowids": "text[]",
     "ids": "uuid[]",

@@ -37,9 +37,12 @@ def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call 
     # `has_options` is true for every item because of its context, so the job is tested without the context.
     if group is None or has_options(replace(job, context=None)):
         return None
-    # `many` is the number of other items that a full batch needs. `span` is the time that this insert may take to commit.
-    terms = {"group_id": group.id, "many": group.size - 1, "wait": group.wait, "span": NEVER if callers else _COMMIT_TIME}
-    return "insert_item", {**rows.job_params(job, now), **terms}
+    return "insert_item", {
+        **rows.job_params(job, now),
+        **group_params(group, now),
+        "needed_items": group.size - 1,  # the new item is not stored yet
+        "span": NEVER if callers else _COMMIT_TIME,  # the time that this insert may take to commit
+    }
 
 
 def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
@@ -80,5 +83,5 @@ class NewItems:
 
 
 def group_params(group: Group, now: Micros | None) -> Params:
-    """Return the parameters of a query about a group's stored items. `many` is the number of items in a full batch."""
-    return {"group_id": group.id, "many": group.size, "wait": group.wait, "now": now}
+    """Return the parameters of a query about a group's items. `needed_items` is how many stored items fill a batch."""
+    return {"group_id": group.id, "needed_items": group.size, "wait": group.wait, "now": now}

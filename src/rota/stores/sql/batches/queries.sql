@@ -75,10 +75,10 @@ update rota_jobs set leads = null where id in :ids and leads and worker = :worke
 select id, state, claim from rota_jobs where {may_join} and claim = excused order by due, id
 
 -- fragment: batch_is_full
--- Whether at least `:many` new items wait, and no call is about to collect them. A call is about to collect them if the oldest
--- new item is no longer scheduled, or if the group has a leader that is due.
+-- Whether at least `:needed_items` new items wait, and no call is about to collect them. A call is about to collect them if the
+-- oldest new item is no longer scheduled, or if the group has a leader that is due.
 case when coalesce((select state from ({new_items} limit 1) as oldest), 'scheduled') <> 'scheduled' then false
-     when (select count(*) from ({new_items} limit :many) as waiting) < :many then false
+     when (select count(*) from ({new_items} limit :needed_items) as waiting) < :needed_items then false
      else not exists (select 1 from rota_jobs where {in_group} and due <= (select :now) and leads)
 end
 
@@ -89,8 +89,8 @@ id = coalesce(:job_id, (select id from ({new_items} limit 1) as oldest))
 and state = 'scheduled' and claim = 0 and {own_time_has_come} and (select {batch_is_full})
 
 -- fragment: insert_item
--- Like `insert_one`. If `:many` other items wait, the new item completes a batch (`fills`), and is queued at once to lead the
--- call. Only an item that is due within the group's wait can do that.
+-- Like `insert_one`. If `:needed_items` other items wait, the new item completes a batch (`fills`), and is queued at once to
+-- lead the call. Only an item that is due within the group's wait can do that.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context, leads)
 select :job_id, :task, :queue, :args, :priority, case when fills then :now else {given_due} end,
        case when fills or {given_delay} <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,
@@ -102,5 +102,5 @@ where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing
 
 -- name: count_items
--- How many new items of a group wait, up to `many`.
-select count(*) from ({new_items} limit :many) as waiting
+-- How many new items of a group wait, up to `:needed_items`.
+select count(*) from ({new_items} limit :needed_items) as waiting
