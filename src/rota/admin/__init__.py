@@ -4,6 +4,7 @@ from rota.admin import audit as audit
 from rota.admin import batches as batches
 from rota.admin import bulk as bulk
 from rota.admin import explain as explain
+from rota.admin import extra_runs as extra_runs
 from rota.admin import history as history
 from rota.admin import jobs as jobs
 from rota.admin import keys as keys

@@ -1,4 +1,4 @@
-"""Listing the schedules that are stored or that an app declares, and building the job of an extra run.
+"""Lists the schedules that are stored or that an app declares.
 
 A declared schedule is in an app's code. A stored schedule was saved at run time. The state of either is a `ScheduleRow` in the
 store. A schedule's full name is its name in the store, which may begin with a tenant's prefix.
@@ -14,35 +14,28 @@ from typing import Any, Literal
 from msgspec import Struct
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros, machine_now, to_datetime
+from rota._utils.clock import Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, NewJob, ScheduleKey, ScheduleRow, State, StoredSchedule
 from rota.rules.options import check_name
-from rota.rules.schedules.bounds import split_bounds
-from rota.rules.schedules.cron import in_words
-from rota.rules.schedules.cron_syntax import misleading_step
-from rota.rules.schedules.intervals import interval_in_words, parse_every
 from rota.rules.schedules.options import inherited
 from rota.rules.schedules.runs import Timing, differs, last_runs, new_schedule, overdue, run_times
 from rota.rules.tenants import Tenant, prefix_of, scoped_name
-from rota.rules.times import load_zone, timestamp_of
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.stores.previews import previews
-from rota.tasks.schedules.registry import ScheduleRegistry, scheduled_job
+from rota.tasks.schedules.registry import ScheduleRegistry
 from rota.tasks.schedules.stored import TaskOptions
 from rota.tasks.task import Task
 
 Status = Literal["active", "new", "changed", "overdue", "paused", "ended"]
 _UPCOMING = 5
 _SAMPLE = 100
-"""The number of schedule keys in a small read: each read of `stored_samples`, and the first read of `_keys`."""
+"""The number of schedule keys in a small read: each read of `stored_samples`, and the first read of `wanted_keys`."""
 _PAGE = 500
 _MAX_KEYS = 10_000
 """The most schedule keys in one read."""
-_MAX_NAMED = 10
-"""The most stored schedules that are read to name them in an error."""
 _LAST_NAME = "\U0010ffff" * 201
 """Sorts after every name."""
 
@@ -165,7 +158,7 @@ def schedules(
     # Three sources: the schedules that this app declares, those that workers of any app have registered, and the stored ones.
     declared = {} if registry is None else registry.entries
     registered = {(row.task, row.name): row for row in rows}
-    stored_keys = set(islice(_keys(store, wanted), wanted.limit))
+    stored_keys = set(islice(wanted_keys(store, wanted), wanted.limit))
     keys = sorted(filter(wanted.matches, {*declared, *registered, *stored_keys}))
     names = choose(keys) if choose else {key: key[1].removeprefix(wanted.prefix) for key in keys}
     stored = {each.key: each for each in extended(store).stored_schedules([key for key in names if key in stored_keys])}
@@ -191,39 +184,6 @@ def listed_stored(stored: StoredSchedule, now: Micros) -> Schedule:
     return replace(listed, inherited=inherited(stored))
 
 
-def timing_text(schedule: Schedule) -> str:
-    """Return the expression, with its time zone unless it is an interval."""
-    fields = split_bounds(schedule.cron)[0]
-    return schedule.cron if fields.startswith("@every") else schedule.cron.replace(fields, f"{fields} in {schedule.zone}", 1)
-
-
-def timing_in_words(schedule: Schedule) -> str | None:
-    """Describe when a schedule runs, or return `None` if this release cannot read its expression."""
-    try:
-        every = parse_every(schedule.cron)
-    except ConfigError:
-        return None
-    words = in_words(schedule.cron) if every is None else interval_in_words(every.interval)
-    _, _, until = split_bounds(schedule.cron)
-    if words is None or until is None:
-        return words
-    return f"{words}, until {local_time(timestamp_of(until, 'until'), schedule.zone)}"
-
-
-def timing_warning(schedule: Schedule) -> str | None:
-    """Return a warning if the expression probably does not mean what its author wanted."""
-    problem = None if schedule.cron.startswith("@every") else misleading_step(schedule.cron)
-    return problem and f"{problem}; list the times instead, or use an interval"
-
-
-def local_time(at: Micros, zone: str) -> str:
-    """Return a run's time in its schedule's zone, or in UTC if this process lacks that time zone."""
-    moment = to_datetime(at)
-    with suppress(ConfigError, OverflowError):
-        moment = moment.astimezone(load_zone(zone))
-    return f"{moment:%a} {moment.isoformat(' ', 'seconds')}"
-
-
 def run_states(store: Store, listed: Iterable[Schedule]) -> dict[str, State]:
     """Return the state of each job of the schedules' last runs, by id. Jobs that no longer exist are left out."""
     ids = [id for schedule in listed for _, id in schedule.runs]
@@ -242,7 +202,7 @@ def _next_runs(row: ScheduleRow) -> list[Micros]:
 
 def all_stored(store: Store) -> Iterator[list[StoredSchedule]]:
     """Yield all stored schedules, in pages."""
-    keys = _keys(store, Selection())
+    keys = wanted_keys(store, Selection())
     while page := list(islice(keys, _PAGE)):
         yield extended(store).stored_schedules(page)
 
@@ -271,46 +231,7 @@ def due_stored(store: Store, limit: int, now: Micros | None) -> list[StoredSched
     return list(map(TaskOptions(store).apply, extended(store).due_schedules(limit, 0, now).due))
 
 
-def extra_run(
-    store: Store | None,
-    registry: ScheduleRegistry | None,
-    task: str,
-    name: str | None,
-    now: Micros | None,
-    tasks: Mapping[str, Task[..., Any, Any]] | None = None,
-    tenant: Tenant | None = None,
-) -> NewJob:
-    """Return a new job of a declared or stored schedule, due now. `name` is the full name, with any tenant's prefix.
-
-    Raises `ConfigError` unless exactly one schedule matches.
-    """
-    entries = {} if registry is None or tenant is not None else registry.entries
-    # The job of each of the task's schedules, by the schedule's name.
-    jobs = {schedule_name: entry.job for (of_task, schedule_name), entry in entries.items() if of_task == task}
-    if store is not None and name not in jobs:
-        keys = list(islice(_keys(store, Selection(task).of_tenant(tenant)), _MAX_NAMED))
-        if name is not None:
-            keys.append((task, check_name("name", name)))
-        options = TaskOptions(store, tasks)
-        stored_jobs = {}
-        for each in extended(store).stored_schedules(keys):
-            may_run = name in (None, each.state.name)  # the others are only named in an error
-            stored_jobs[each.state.name] = options.for_run(each).job if may_run else each.job
-        jobs = stored_jobs | jobs
-    if not jobs:
-        names = ", ".join(sorted({of_task for of_task, _ in entries}))
-        hint = f"the tasks with a schedule are {names}" if names else "use the app that declares it, which has its arguments"
-        raise ConfigError(f"this app declares no schedule for task {brief(task)}, and none is stored: {hint}")
-    listed = ", ".join(map(repr, sorted(jobs))) + (", …" if len(jobs) >= _MAX_NAMED else "")
-    if name is None and len(jobs) > 1:
-        raise ConfigError(f"task {task} has several schedules: pass one of the names {listed}")
-    if name is not None and name not in jobs:
-        raise ConfigError(f"task {task} has no schedule named {brief(name)}: its schedules are {listed}")
-    name = next(iter(jobs)) if name is None else name
-    return replace(scheduled_job(jobs[name], name, machine_now() if now is None else now), run_at=None)
-
-
-def _keys(store: Store, wanted: Selection) -> Iterator[ScheduleKey]:
+def wanted_keys(store: Store, wanted: Selection) -> Iterator[ScheduleKey]:
     """Yield the keys of the stored schedules that are wanted, in order.
 
     If `wanted` has both a task and a name, the store is not read, so the yielded key may belong to no schedule.

@@ -1172,7 +1172,7 @@ class Rota:
         store = None if self.eager else self._whole_store
         task = task_name(task)
         name = name and schedule_names.stored_name(self._client, task, name)
-        job = admin.schedules.extra_run(
+        job = admin.extra_runs.extra_run(
             store, self._schedule_registry, task, name, self.now(), self.tasks, self._client.tenant()
         )
         return self._client.enqueue([job])[0]

@@ -27,7 +27,6 @@ from rota.admin.health.problems.failures import FAILING_RATE
 from rota.admin.health.wait_limits import WaitLimits
 from rota.admin.jobs import BATCH_SIZE
 from rota.admin.queues import queue_pause, task_pauses
-from rota.admin.schedules import timing_in_words
 from rota.admin.search import Search
 from rota.app import Rota
 from rota.codec.text import clean, one_line
@@ -39,6 +38,7 @@ from rota.model import JobRow, PauseRow, WorkerRow
 from rota.model.queries import FailedJob, Partial
 from rota.rules.options import NAME_LIMIT
 from rota.rules.queues.pauses import ALL_QUEUES
+from rota.rules.schedules.text import timing_in_words
 from rota.rules.workers.prefetch import is_starting
 from rota.stores.base import Feature, Store, supports
 from rota.stores.shared.worker_names import worker_labels

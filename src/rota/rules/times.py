@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from typing import TYPE_CHECKING, TypeVar
 
-from rota._utils.clock import Micros, to_timestamp
+from rota._utils.clock import Micros, to_datetime, to_timestamp
 from rota._utils.durations import parse_duration
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.text import trim
@@ -131,6 +132,14 @@ def load_zone(name: str) -> tzinfo:
         raise ConfigError(
             f"zone={brief(name)} is unknown: use a name such as 'Europe/Berlin'; install tzdata if the system has no time zones"
         ) from None
+
+
+def in_zone(at: Micros, zone: str) -> datetime:
+    """Return a time in the named zone, or in UTC if this process lacks that zone."""
+    moment = to_datetime(at)
+    with suppress(ConfigError, OverflowError):
+        moment = moment.astimezone(load_zone(zone))
+    return moment
 
 
 def _loads(name: str) -> bool:

@@ -12,7 +12,7 @@ from rota._utils.clock import Micros
 from rota._utils.formats import elapsed
 from rota.admin.audit import pauses_by, schedule_subject
 from rota.admin.records import enqueued_record, iso_timestamp, schedule_record
-from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_text, timing_warning
+from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app import Rota
 from rota.app.schedules import ScheduleEdit
 from rota.cli.audit import audit
@@ -29,6 +29,7 @@ from rota.rules.schedules import changes
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.options import INHERITABLE
+from rota.rules.schedules.text import local_time, timing_text, timing_warning
 
 _COLUMNS = (
     name_column("task"),
@@ -312,7 +313,7 @@ def _not_found(task: str, name: str) -> ConfigError:
 
 def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> None:
     states = run_states(app.store, [schedule])
-    if warning := timing_warning(schedule):
+    if warning := timing_warning(schedule.cron):
         echo(f"rota: {warning}", err=True)
     key = schedule.task, schedule.name
     pause = pauses_by(app.store, [key]).get(key) if schedule.status == "paused" else None
@@ -320,7 +321,8 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
         write_json(schedule_record(schedule, states) | {"paused_by": pause and pause.user})
         return
     source = "stored" if schedule.stored else "declared in code"
-    echo(f"schedule {schedule.name} of {schedule.task}: {timing_text(schedule)}; {schedule.status}, {source}")
+    timing = timing_text(schedule.cron, schedule.zone)
+    echo(f"schedule {schedule.name} of {schedule.task}: {timing}; {schedule.status}, {source}")
     if pause is not None:
         echo(f"paused by {pause.user} at {iso_timestamp(pause.at)}")
     if (job := schedule.job) is not None:

@@ -10,7 +10,7 @@ from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND
 from rota.admin.audit import AuditRecord, pauses_by, schedule_subject
-from rota.admin.schedules import Schedule, listed_stored, local_time, run_states, timing_warning
+from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app.schedules import ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
 from rota.dashboard import forms
@@ -19,6 +19,7 @@ from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
 from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
+from rota.rules.schedules.text import local_time, timing_warning
 
 _PAGE_SIZE = 50
 
@@ -41,7 +42,7 @@ def index(page: Page) -> Response:
 def show(page: Page) -> Response:
     if (schedule := _find(page, page.request.args)) is None:
         return _missing(page)
-    states, warning = run_states(page.store, [schedule]), timing_warning(schedule)
+    states, warning = run_states(page.store, [schedule]), timing_warning(schedule.cron)
     return page.render(
         "schedule.html",
         schedule=schedule,
@@ -162,7 +163,7 @@ def _render_form(
         tasks=tasks,
         problem=problem,
         preview=preview,
-        warning=preview and timing_warning(preview),
+        warning=preview and timing_warning(preview.cron),
         local_time=local_time,
     )
 

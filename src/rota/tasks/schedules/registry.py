@@ -4,14 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
-from contextlib import suppress
-from datetime import datetime
 from typing import Any
 
 from msgspec import Struct, field
 from msgspec.structs import replace
 
-from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.clock import SECOND, Micros
 from rota._utils.ids import new_id
 from rota.errors import ConfigError
 from rota.model import NewJob, ScheduleRow
@@ -20,7 +18,7 @@ from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.cron_syntax import misleading_step
 from rota.rules.schedules.runs import Advance, Timing, advance, differs, timing_of, with_run
 from rota.rules.settings import MAX_PAYLOAD
-from rota.rules.times import load_zone
+from rota.rules.times import in_zone
 from rota.stores.base import Store
 from rota.stores.base.extended import Locked
 from rota.stores.fallback import check_options
@@ -137,19 +135,12 @@ def warn_of_misleading_step(task: str, timing: Timing) -> None:
 def _log_change(before: ScheduleRow | None, after: ScheduleRow) -> None:
     label = f"schedule {after.name} of {after.task}"
     if before is None or (before.cron, before.zone) != (after.cron, after.zone):
-        upcoming = "it has no further run" if after.ended else f"its next run is at {local_time(after, after.next_at)}"
+        upcoming = "it has no further run" if after.ended else f"its next run is at {in_zone(after.next_at, after.zone)}"
         log.info("%s is %r in %s from now on; %s", label, after.cron, after.zone, upcoming)
     elif after.missed > before.missed:
         log.warning(
-            "%s missed %d of its runs since %s", label, after.missed - before.missed, local_time(before, before.next_at)
+            "%s missed %d of its runs since %s", label, after.missed - before.missed, in_zone(before.next_at, before.zone)
         )
-
-
-def local_time(row: ScheduleRow, at: Micros) -> datetime:
-    """Return a time in the schedule's zone, in which its owner wrote the expression."""
-    with suppress(ConfigError, OverflowError):
-        return to_datetime(at).astimezone(load_zone(row.zone))
-    return to_datetime(at)
 
 
 def scheduled_job(template: NewJob, name: str, run_at: Micros) -> NewJob:

@@ -18,12 +18,13 @@ from rota.model import NewJob, ScheduledRun, ScheduleKey, StoredSchedule
 from rota.rules.options import DEFAULTS, Options, stored_options
 from rota.rules.schedules.options import inherited, updated, with_task_key
 from rota.rules.schedules.runs import MAX_CLOCK_SKEW, clock_was_corrected, next_step, with_run
+from rota.rules.times import in_zone
 from rota.stores.base import ExtendedStore, Store
 from rota.stores.base.extended import Locked
 from rota.stores.shared.chunks import MAX_CHARACTERS
 from rota.tasks.hooks.enqueue import HookedEnqueue
 from rota.tasks.hooks.registry import Hooks
-from rota.tasks.schedules.registry import local_time, scheduled_job
+from rota.tasks.schedules.registry import scheduled_job
 
 if TYPE_CHECKING:
     from rota.tasks.declaration.keys import FairKey, UniqueKey
@@ -199,7 +200,7 @@ class StoredSchedules:
             before, after = run.before.state, run.after
             label = f"schedule {after.name} of {after.task}"
             if run.before.key in advanced and (missed := after.missed - before.missed):
-                log.warning("%s missed %d of its runs since %s", label, missed, local_time(before, before.next_at))
+                log.warning("%s missed %d of its runs since %s", label, missed, in_zone(before.next_at, before.zone))
             if (inserted := advanced.get(run.before.key)) is not None and inserted.existed:
                 log.info("%s enqueues no job: job %s has its unique key", label, inserted.id)
         return len(advanced)
