@@ -4,16 +4,13 @@ from __future__ import annotations
 
 import logging
 import math
-import os
 import re
-import socket
-from collections.abc import Mapping, Sequence
 
 import msgspec
 
-from rota._utils.clock import SECOND, Micros, monotonic
+from rota._utils.clock import SECOND, monotonic
 from rota.codec.text import escape
-from rota.model import State, WorkerRow
+from rota.model import WorkerRow
 from rota.worker import primitives
 
 log = logging.getLogger("rota")
@@ -22,40 +19,9 @@ log = logging.getLogger("rota")
 class Registration:
     """The worker's row. Many threads read it; while the worker runs, only the heartbeat thread replaces it."""
 
-    def __init__(
-        self,
-        name: str | None,
-        queues: Sequence[str] | None,
-        tasks: Sequence[str],
-        limits: Sequence[tuple[str, str]],
-        concurrency: int,
-        lease: Micros,
-        version: str,
-        excluded: Sequence[str] = (),
-        task_versions: Mapping[str, int] | None = None,
-        retentions: Mapping[str, dict[State, Micros]] | None = None,
-        queue_slots: Mapping[str, int] | None = None,
-        app_retention: dict[State, Micros] | None = None,
-    ) -> None:
-        host = socket.gethostname()
-        self.row = WorkerRow(
-            id=primitives.worker_id(),
-            name=storable_name(name) if name else f"{host}:{os.getpid()}",
-            host=host,
-            pid=os.getpid(),
-            queues=None if queues is None else list(queues),
-            tasks=sorted(tasks),
-            concurrency=concurrency,
-            lease=lease,
-            version=version,
-            limits=list(limits),
-            excluded=list(excluded),
-            task_versions=dict(task_versions or {}),
-            retentions=dict(retentions or {}),
-            queue_slots=dict(queue_slots or {}),
-            app_retention=app_retention,
-        )
-        self._owner: str | None = self.row.id
+    def __init__(self, row: WorkerRow) -> None:
+        self.row = row
+        self._owner: str | None = row.id
         """The id under which claims are valid, or `None` once the worker has given them up."""
         self.needs_rejoin = False
         """Whether the store no longer knows this worker, so that the heartbeat thread must rejoin."""

@@ -5,7 +5,9 @@ from __future__ import annotations
 import inspect
 import logging
 import math
+import os
 import signal
+import socket
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import AbstractContextManager, ExitStack, nullcontext, suppress
@@ -136,20 +138,25 @@ class Worker(Generic[AppT]):
         self._check_signatures()
         self._wakeup = primitives.wakeup()
         limits = [] if app._limit_registry is None else app._limit_registry.concurrency_limits
-        self._registration = Registration(
-            name,
-            self.queues,
-            list(app.tasks),
-            limits,
-            concurrency,
-            check_lease(lease),
-            __version__,
-            self._choice.excluded,
-            task_versions(app.tasks.values()),
-            {name: task.retention for name, task in app.tasks.items() if task.retention},
-            queue_slots,
-            app._settings.retention,
+        host = socket.gethostname()
+        row = WorkerRow(
+            id=primitives.worker_id(),
+            name=storable_name(name) if name else f"{host}:{os.getpid()}",
+            host=host,
+            pid=os.getpid(),
+            queues=None if self.queues is None else list(self.queues),
+            tasks=sorted(app.tasks),
+            concurrency=concurrency,
+            lease=check_lease(lease),
+            version=__version__,
+            limits=list(limits),
+            excluded=list(self._choice.excluded),
+            task_versions=task_versions(app.tasks.values()),
+            retentions={name: task.retention for name, task in app.tasks.items() if task.retention},
+            queue_slots=dict(queue_slots),
+            app_retention=app._settings.retention,
         )
+        self._registration = Registration(row)
         self._slots = Slots(concurrency, self._wakeup, self._start, self._registration.owns, queue_slots, prefetch)
         self._poll = poll_seconds
         if app._limit_registry is not None:

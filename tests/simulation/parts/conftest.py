@@ -16,7 +16,7 @@ import pytest
 from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
-from rota.model import SUCCEEDED, ClaimRequest, Completion, Released
+from rota.model import SUCCEEDED, ClaimRequest, Completion, Released, WorkerRow
 from rota.worker import primitives
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
@@ -43,7 +43,10 @@ class Parts:
         """Results that replace the store's, by method name."""
         self.link = Link(kernel, "w", self.store, LEASE, self._call, Counter())
         self.link.weather = Weather(latency=0)
-        self.registration = Registration("w", ["default"], ["task"], [], slots, round(LEASE * SECOND), "0")
+        row = WorkerRow(
+            primitives.worker_id(), "w", "host", 1, ["default"], ["task"], slots, round(LEASE * SECOND), "0", limits=[]
+        )
+        self.registration = Registration(row)
         self.rejoin()
         self.slots = Slots(slots, primitives.wakeup(), self.started.extend, self.registration.owns)
         self.shutdown = Shutdown(self.slots)
