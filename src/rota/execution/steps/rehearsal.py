@@ -1,6 +1,19 @@
 """`Rehearsal`: ends a rehearsal once it has reached the last saved step.
 
-A rehearsal is a run that only replays a job's saved steps. It calls no step's function and writes nothing.
+A rehearsal is a run that only replays a job's saved steps. It calls no step's function and writes nothing. `rota jobs
+rehearse` makes one for each unfinished job, to find the jobs that new code would fail before that code is deployed.
+
+Suppose that a job has saved the steps `charge` and `pack`, and its task goes on with `ship`. The rehearsal returns the saved
+value of `charge`. It checks the call of `pack`, but raises `Suspend` instead of returning, so the code after `pack` never runs.
+If the new code calls another step before `pack`, the rehearsal ends there, and the replay reports `pack` as skipped.
+
+`runner.Steps` replays as usual, and calls this class wherever a real run would go on to new work:
+
+- `withholding` surrounds every step and wait, and ends the run after the last saved one.
+- `hold_new_step` replaces the call of a step's function.
+- `check_wait` replaces the polling of a wait, such as a sleep, a signal or a gather.
+
+Afterwards `execution/rehearsal.py` makes a verdict from the way the run ended, and from `is_complete` and `retried`.
 """
 
 from __future__ import annotations
@@ -24,10 +37,14 @@ from rota.rules.steps.replay import TOP
 T = TypeVar("T")
 
 _POLL = 0.001
+"""The seconds between a held branch's checks of whether the other branches have finished with their waits."""
 
 
 class Rehearsal:
-    """Holds each branch at its first call that has no saved outcome, and suspends the run once all saved steps are checked."""
+    """Holds each branch at its first call that has no saved outcome, and suspends the run once all saved steps are checked.
+
+    A branch is one of the task's concurrent coroutines or threads. `TOP` is the scope of the steps that are in no other step.
+    """
 
     def __init__(self, run: Run, journal: Journal, replay: Replay, errors: Errors) -> None:
         self._run = run
@@ -39,6 +56,7 @@ class Rehearsal:
         self.retried: str | None = None
         """A step that a real run would call again before it reaches the remaining saved ones."""
         self.unread = Unread()
+        """The types that the task has asked of its signals and messages."""
         self._checking: set[Call] = set()
         """The waits whose saved data is being compared with the call."""
         self._journal.load()
@@ -61,7 +79,10 @@ class Rehearsal:
         return None
 
     def end(self) -> NoReturn:
-        """End the run from the task's own code, without checking the steps that it has not reached."""
+        """End the run from the task's own code, without checking the steps that it has not reached.
+
+        This is for a task that tries to write outside a step, or to finish its job in a transaction.
+        """
         self.is_complete |= self._run.halt is None and self._replay.has_passed([TOP])
         if (halt := self._run.halt) is not None:
             raise Halt(str(halt))
@@ -82,15 +103,15 @@ class Rehearsal:
             self.retried = call.step
         await self._hold(call, f"began the new step {call.step!r}")
 
-    async def look(self, call: Call, stored: str, look: Callable[[], Awaitable[T]]) -> T:
-        """Check a wait against what is saved, by polling it once with `look`.
+    async def check_wait(self, call: Call, stored_name: str, poll: Callable[[], Awaitable[T]]) -> T:
+        """Check a wait against what is saved, by calling `poll` once. `poll` raises `Suspend` if the wait is not over.
 
         If an earlier run went on after the wait, return or raise the wait's outcome. Otherwise end the run.
         """
-        if stored in self._journal.saved:
-            went_on = self._went_on_after(stored)
+        if stored_name in self._journal.saved:
+            went_on = self._went_on_after(stored_name)
             try:
-                value = await look()
+                value = await poll()
                 if went_on:
                     return value
             except (GatherFailed, SignalTimeout):
@@ -113,7 +134,10 @@ class Rehearsal:
         return self._journal.went_on_after(stored)
 
     async def _hold(self, call: Call, what: str) -> NoReturn:
-        """Block a branch until the other branches have reached their saved steps, and then raise to end the rehearsal."""
+        """Block a branch until the other branches have reached their saved steps, and then raise to end the rehearsal.
+
+        `what` says how the branch got here, for the report of skipped steps.
+        """
         self._checking.discard(call)
         await self._replay.before_end(call, what)
         # A call that blocks the event loop cannot wait, because the other branches could not go on.
@@ -126,7 +150,8 @@ class Rehearsal:
     def withholding(self, reserved: AbstractContextManager[Call], *, waits: bool) -> Iterator[Call]:
         """Surround a call. If its outcome is the last saved one, end the rehearsal instead of giving the task that outcome.
 
-        The task's code after the last saved outcome may never have run, so a rehearsal must not run it.
+        The task's code after the last saved outcome may never have run, so a rehearsal must not run it. `reserved` is the
+        context in which a real run makes the call, and `waits` is true if the call is a wait.
         """
         with reserved as call:
             if waits:

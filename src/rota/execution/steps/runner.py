@@ -751,7 +751,7 @@ class Steps:
         Between polls the wait is parked, so that other branches can run. Raises `Suspend` if the job must be suspended.
         """
         if self.rehearsal is not None:
-            return await self.rehearsal.look(call, stored, look)
+            return await self.rehearsal.check_wait(call, stored, look)
         while True:
             last_arrival = self._branches.last_arrival
             suspend = None
