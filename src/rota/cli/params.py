@@ -15,8 +15,6 @@ from rota.errors import ConfigError
 from rota.rules.options import check_name
 from rota.rules.times import parse_time
 
-_TIME_UNITS = {"w": 604_800.0, "d": 86_400.0, "h": 3_600.0, "m": 60.0, "s": 1.0, "ms": 0.001}
-
 _SIZE_UNITS = {"": 1} | {
     f"{prefix}{binary}": base**power for power, prefix in enumerate("kmgt", 1) for binary, base in (("", 1_000), ("i", 1_024))
 }
