@@ -271,8 +271,8 @@ def test_a_column_that_its_rows_do_not_settle_is_refused(app: Rota, rows: str, o
 
 def test_one_value_does_not_settle_a_column_even_if_it_is_repeated(app: Rota) -> None:
     errors = send(app, "due,tax\n01/02/2027,1.250\n" + '13/02/2027,"2,5"\n' * 2, "bill", status=1).stderr
-    assert re.search(r"'13/02/2027' in line 3 can only be read with the day first, .* pass --date-format dmy", errors)
-    assert re.search(r"'2,5' in line 3 can only be read with a decimal comma, .* pass --decimal-mark comma", errors)
+    assert re.search(r"'13/02/2027' in line 3 suggests a column with the day first, .* pass --date-format dmy", errors)
+    assert re.search(r"'2,5' in line 3 suggests a column with a decimal comma, .* pass --decimal-mark comma", errors)
     assert app.jobs() == []
 
 

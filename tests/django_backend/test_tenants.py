@@ -669,6 +669,7 @@ def test_a_tenants_model_that_is_registered_as_a_type_is_named(run: Callable[[st
     run("""
 from django.contrib.contenttypes.models import ContentType
 from django.core import checks
+from django.db.models import Model
 from bakery.models import Loaf
 from rota import register_type
 
@@ -682,6 +683,17 @@ def register(model):
 assert register(ContentType) == []
 assert "public schema" not in log.getvalue()
 [warning] = register(Loaf)
-assert "bakery.Loaf" in warning and "public schema" in warning
+assert "bakery.models.Loaf" in warning and "public schema" in warning
 assert warning in log.getvalue()
+
+class Baked(Model):
+    class Meta:
+        abstract = True
+
+class Roll(Baked):
+    class Meta:
+        app_label = "bakery"
+
+assert register(Model) == [warning]  # shared models have this base too
+assert "Baked" in register(Baked)[1]
 """)

@@ -15,15 +15,19 @@ from rota.django.tenant_identity import tenant_utils
 
 
 def check_registered_types() -> Iterator[Any]:
-    """Warn of each registered class that is a model whose table is in the tenants' schemas."""
+    """Warn of each registered class that is a tenants' model, or a base class of only such models."""
     if not apps.is_installed("django_tenants"):
         return
     router, tenant_apps = import_module("django_tenants.routers").TenantSyncRouter(), _tenant_apps()
-    for model in apps.get_models():
-        if model in REGISTERED and router.app_in_list(model._meta.concrete_model._meta.app_label, tenant_apps):
+    installed = apps.get_models()
+    for cls in REGISTERED:
+        models = [cls] if cls in installed else [model for model in installed if cls in model.__mro__]
+        labels = {model._meta.concrete_model._meta.app_label for model in models}
+        if labels and all(router.app_in_list(label, tenant_apps) for label in labels):
             yield checks.Warning(
-                f"The tenants' model {model._meta.label} is registered as a type, but a worker decodes arguments and checks "
-                "results in the public schema. A job can therefore get that schema's row, and save it over the tenant's.",
+                f"The tenants' model {cls.__module__}.{cls.__qualname__} is registered as a type, but a worker decodes "
+                "arguments and checks results in the public schema. A job can therefore get that schema's row, and save it "
+                "over the tenant's.",
                 hint="Remove its register_type call. Pass the primary key, and load the row in the task.",
                 id="rota.W006",
             )

@@ -62,7 +62,9 @@ def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention
         if not evidence.ambiguous:
             continue
         if len(evidence.proofs) > 1:
-            both = ", but ".join(f"{proof} can only be read with {MEANINGS[value]}" for value, proof in evidence.proofs.items())
+            both = ", but ".join(
+                f"{proof} suggests a column with {MEANINGS[value]}" for value, proof in evidence.proofs.items()
+            )
             doubts.append(f"the rows of column {brief(column)} disagree: {both}")
         elif evidence.ambiguous <= evidence.proven:
             conventions.append(Convention(column, option, *evidence.proofs.popitem()))
@@ -70,7 +72,7 @@ def find_conventions(rows: Rows, options: ReadOptions) -> tuple[tuple[Convention
             value, proof = evidence.proofs.popitem()
             declaration = replace(ReadOptions(), **{option: value}).for_values
             doubts.append(
-                f"in column {brief(column)}, {proof} can only be read with {MEANINGS[value]}, but one value does not settle a "
-                f"column: if the whole file is written that way, pass {declaration}"
+                f"in column {brief(column)}, {proof} suggests a column with {MEANINGS[value]}, but one value does not settle "
+                f"that: if the whole file is written that way, pass {declaration}"
             )
     return tuple(conventions), doubts

@@ -496,8 +496,8 @@ def _with_remedy(error: StoreError) -> StoreError:
     if not (isinstance(error, StoreUnavailable) and error._out_of_memory):
         return error
     refused = StoreUnavailable(
-        "Redis is out of memory and refused this job's step, so the next attempt repeats it: raise maxmemory. Purging finished "
-        "jobs may not help, because the steps of unfinished jobs can fill the memory"
+        "Redis is out of memory, so this job's step, wait or stream item was not saved: raise maxmemory. Purging finished jobs "
+        "may not help, because unfinished jobs can fill the memory"
     )
     refused.__cause__ = error
     return refused
