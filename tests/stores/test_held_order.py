@@ -39,6 +39,18 @@ def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store)
     assert reserve(store, worker, fast, 1000, slots=3) == jobs[7:]
 
 
+def test_a_claim_that_holds_new_jobs_for_a_due_partition_also_rechecks_it(
+    store: Store, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """On Postgres, a recheck finds the partition locked again and again while other workers hold new jobs there."""
+    monkeypatch.setattr("rota.stores.sql.limits.admit.MAX_RECHECKS", 0)
+    worker = join_worker(store)
+    _, held = put(store, job(), job())
+    reserve(store, worker, SLOW, 0)
+    put(store, job(), now=NOW + 1)
+    assert reserve(store, worker, SLOW, 200) + reserve(store, worker, SLOW, 200) == [held.id]
+
+
 def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:
     worker, bucket = join_worker(store), mail(rate=Limit("1/s", burst=2))
     put(store, *(job() for _ in range(5)))

@@ -3,8 +3,8 @@
 A partition is the part of a limit that applies to one key. A partition that holds jobs has a time for its next recheck, and is
 due once that time has come. In a recheck, the partition releases held jobs if it has capacity: the jobs become queued again.
 
-The transactions are separate to keep the lock order. A transaction that releases held jobs skips the partitions that are
-locked. A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
+The transactions are separate to keep the lock order. A transaction that looks for due partitions skips those that are locked.
+A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
 """
 
 from __future__ import annotations
@@ -89,12 +89,12 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
     release = partial(release_held_jobs, context, multipliers)
     for _ in range(MAX_STEPS):
         may_release = rechecks < MAX_RECHECKS
-        step = database.fast_transaction(partial(claim, context, len(claims), limited, release if may_release else None))
+        step = database.fast_transaction(partial(claim, context, len(claims), limited, release, may_release))
+        released_to_other_queues |= step.other_queues
         # The step claimed nothing, because partitions had to release their held jobs first. Then the claim is tried again.
         if step.due:
             rechecks += 1
             next_in = 0
-            released_to_other_queues |= step.other_queues
             continue
         claims += step.claimed
         advance(request.rotation, step.claimed)

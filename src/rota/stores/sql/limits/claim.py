@@ -51,7 +51,7 @@ class ClaimStep(Struct, frozen=True):
     due: bool = False
     """Whether partitions had to be rechecked first. If so, the transaction claimed nothing."""
     other_queues: bool = False
-    """Whether that recheck released a job in a queue that the request does not claim from."""
+    """Whether a recheck released a job in a queue that the request does not claim from."""
     skipped: Sequence[Partition] = ()
     """Partitions that released jobs which then did not start there, so they may still have capacity."""
     next_in: Micros | None = None
@@ -61,11 +61,11 @@ class ClaimStep(Struct, frozen=True):
 
 
 def claim(
-    context: AdmissionContext, claimed_so_far: int, limited: bool, release: Release | None, send: Send, commit: Send
+    context: AdmissionContext, claimed_so_far: int, limited: bool, release: Release, may_release: bool, send: Send, commit: Send
 ) -> ClaimStep:
     """Claim more jobs, after earlier transactions have claimed `claimed_so_far`.
 
-    `limited` is whether any limit has applied so far. If `release` is given and a partition is due for a recheck, the
+    `limited` is whether any limit has applied so far. If `may_release` is true and a partition is due for a recheck, the
     transaction rechecks it instead, and the result has `due`.
 
     The first batch of candidates is expected to fill the free slots. Later batches are larger if a job was held, or if no job
@@ -86,14 +86,14 @@ def claim(
 
     # Read the candidates. The same round trip locks the due partitions, except those that another worker has locked.
     calls: list[Call] = [("worker_exists", {"worker": request.worker})]
-    if release is not None:
+    if may_release:
         calls += [context.any_partition_due, context.lock_due_partitions]
     if batch_size > 0 and request.queues:
         calls += oldest_calls(context, batch_size)
     registered, *found = send(calls)
     if not registered:
         return ClaimStep(exhausted=True)
-    if release is not None:
+    if may_release:
         any_due, due_rows, *found = found
         if due_rows:
             return ClaimStep(due=True, other_queues=release([Partition(*row) for row in due_rows], send, commit))
@@ -135,7 +135,18 @@ def claim(
         # Wake other workers. They may take the candidates that this claim locked but left, or the jobs that the skipped
         # partitions will release.
         calls.append(("notify", {}))
-    *_, available_rows, due_rows = commit([*calls, context.next_available, context.any_partition_due])
+    # A due partition that has just held new jobs is rechecked under this lock. Other rechecks skip it while it is locked, so
+    # several workers could otherwise take turns holding a whole backlog, and start nothing.
+    next_in: Micros | None
+    yielded_in = {each.by for each in admission.held if each.yields}
+    if overdue := [
+        partition for partition in sorted(yielded_in) if (locked.states[partition].usage.recheck_at or 0) <= locked.now
+    ]:
+        send(calls)
+        other_queues, next_in = release(overdue, send, commit), 0
+    else:
+        *_, available_rows, due_rows = commit([*calls, context.next_available, context.any_partition_due])
+        other_queues, next_in = False, time_until_available(available_rows, due_rows)
     is_full = len(admitted) >= left or (limited and len(admitted) >= slots)
     return ClaimStep(
         claimed=claims,
@@ -145,7 +156,8 @@ def claim(
         reserved=stopped_early and len(admitted) < slots,
         exhausted=stopped_early or all_seen or is_full,
         skipped=skipped,
-        next_in=time_until_available(available_rows, due_rows),
+        other_queues=other_queues,
+        next_in=next_in,
         starts=locked.reserved(start_times, sizes) if start_times else None,
     )
 
