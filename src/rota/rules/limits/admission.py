@@ -91,8 +91,6 @@ class Held(Struct, frozen=True):
     """The first of the job's partitions that is full."""
     until: Micros | None = None
     """When that partition has capacity again, or `None` if a running job must end first."""
-    yields: bool = False
-    """Whether that partition has a free start time, which belongs to the jobs that it already holds."""
 
 
 Decision = Admitted | Held
@@ -102,7 +100,7 @@ class Admission(Struct, frozen=True):
     """The decisions of `admit`, and the resulting usage of the partitions."""
 
     decisions: tuple[Decision, ...]
-    """One decision per candidate, in order. They end when the slots are full, or at a job that may not be prefetched."""
+    """One decision per candidate, in order. They end with the slots, or at a job that may not be prefetched or must wait."""
     usage: Mapping[Partition, Usage]
     """The new usage of each partition that admitted a job, or whose `wanted` has changed."""
     again_at: Micros | None
@@ -110,6 +108,8 @@ class Admission(Struct, frozen=True):
 
     `None` if there is no such time. Partitions that admitted a job count, because jobs that were not candidates may be waiting.
     """
+    overdue: tuple[Partition, ...] = ()
+    """The rate partitions that must requeue their held jobs before the next candidate gets a decision."""
 
     @property
     def admitted(self) -> list[str]:
@@ -152,7 +152,8 @@ def admit(
     to replenish: if it found no slot in time, it would return to the queue and its cost would be lost.
 
     A new job reserves no start time that belongs to held jobs. Those are the times from the partition's next recheck on, and
-    all that follow the start of a requeued job. The new job is held instead, and the recheck requeues the jobs in claim order.
+    all that follow the start of a requeued job. If the held jobs can be claimed now, the decisions end at the new job: holding
+    a backlog would take the time in which jobs could start. Otherwise the new job is held too.
 
     Runs in time linear in the number of candidates and their partitions.
 
@@ -172,6 +173,7 @@ def admit(
     prefetch_from = slots if at_once is None else at_once
     until = now + horizon if starts else None
     taken = 0
+    overdue: tuple[Partition, ...] = ()
     for candidate in candidates:
         if candidate.instances is not partitions:  # most jobs need the same partitions as the previous one
             partitions = candidate.instances
@@ -202,10 +204,12 @@ def admit(
         if full is not None:
             full.hold()
             opening = opens_at(full.size, full.usage, now)
-            decisions.append(Held(candidate.id, full.partition, opening, full.yields))
+            decisions.append(Held(candidate.id, full.partition, opening))
             openings.add(opening)
             continue
-        if no_prefetch and taken >= prefetch_from:
+        if rates:
+            overdue = tuple(budget.partition for budget in rates if budget.is_overdue)
+        if overdue or (no_prefetch and taken >= prefetch_from):
             break
         taken += 1
         decisions.append(Admitted(candidate.id, start))
@@ -213,7 +217,8 @@ def admit(
             budget.take(now if start is None else start)
     after = {partition: budget.usage for partition, budget in budgets.items() if budget.admitted or budget.holds}
     openings |= {opens_at(budgets[partition].size, used, now) for partition, used in after.items()}
-    return Admission(tuple(decisions), after, min((at for at in openings if at is not None and at > now), default=None))
+    again_at = min((at for at in openings if at is not None and at > now), default=None)
+    return Admission(tuple(decisions), after, again_at, overdue)
 
 
 class _PartitionBudget:
@@ -232,8 +237,8 @@ class _PartitionBudget:
         self._is_new = False
         self._held_from = usage.recheck_at
         """For a rate that holds jobs, the time from which its start times belong to them."""
-        self.yields = False
-        """Whether the next job must leave its start time to the held jobs."""
+        self.is_overdue = False
+        """Whether the next job's start time belongs to held jobs that a recheck would requeue now."""
         self.interval = 0
         """For a rate, the time in which the cost of the next job is replenished."""
         self.next_start = now
@@ -264,8 +269,12 @@ class _PartitionBudget:
             self.free = int(not self.holds and self.next_start <= self._now)
             self.free_for_prefetch = 0
             return
-        self.yields = job.is_new and self._held_from is not None and self._held_from <= self.next_start <= self._until
-        self.free = self.free_for_prefetch = int(not (self.holds or self.yields) and self.next_start <= self._until)
+        is_free = not self.holds and self.next_start <= self._until
+        self.is_overdue = False
+        if job.is_new and self._held_from is not None and self._held_from <= self.next_start:
+            self.is_overdue = self._held_from <= self._now and self.next_start <= self._now + LEAD
+            is_free = is_free and self.is_overdue
+        self.free = self.free_for_prefetch = int(is_free)
 
     def take(self, start: Micros) -> None:
         self.admitted += 1

@@ -37,9 +37,8 @@ local partitions = {} -- the states of the partitions read so far, by `Partition
 -- the loop over the candidates sets these two fields for each job. Only a rate has a `horizon`, which is the latest start time
 -- that this claim may reserve. If the rate holds jobs, its start times from `held_from` on belong to them.
 --
--- The claim later sets `taken` if a rate has given out a start, `yields` while a candidate must leave its start time to the
--- held jobs, `holding` if the partition has held a job for lack of capacity, and `blocked` if a rate with costs has held a job
--- and therefore admits no further job.
+-- The claim later sets `taken` if a rate has given out a start, `holding` if the partition has held a job, and `blocked` if a
+-- rate with costs has held a job and therefore admits no further job.
 local function get_partition(permit)
   local name = Partitions.name(permit)
   if partitions[name] then return partitions[name] end
@@ -120,9 +119,11 @@ end
 
 -- Decide for each candidate in turn whether it is admitted or held. Nothing is written yet.
 local admitted, held, scanned_count = {}, {}, 0
+local overdue = false -- whether the decisions ended at a job that must wait for a recheck
 for _, candidate in ipairs(candidates) do
   local rates = candidate.kind.rates
   local is_new = not candidate.job[PARTITION]
+  local is_overdue = false -- whether a start time of this job belongs to held jobs that a recheck would requeue now
   -- Once the slots are full, only jobs under a rate are admitted, up to a total of `starts`.
   if #admitted >= slots and (#admitted >= starts or #rates == 0) then break end
   Limits.expect_job(rates, candidate.costs)
@@ -130,9 +131,14 @@ for _, candidate in ipairs(candidates) do
   -- A rate decides about one job at a time, so its `left` is 1 or 0. Without reservations (`starts` is 0), a job must start now
   -- and cannot be prefetched.
   for _, status in ipairs(rates) do
-    local is_in_reach = status.next_start <= status.horizon
-    status.yields = is_in_reach and is_new and status.held_from and status.held_from <= status.next_start
-    local can_start = is_in_reach and not (status.blocked or status.yields)
+    local can_start = not status.blocked and status.next_start <= status.horizon
+    if is_new and status.held_from and status.held_from <= status.next_start then
+      if status.held_from <= now and status.next_start <= now + LEAD then
+        is_overdue = true
+      else
+        can_start = false
+      end
+    end
     status.left = can_start and 1 or 0
     status.prefetch_left = starts > 0 and status.left or 0
   end
@@ -143,9 +149,11 @@ for _, candidate in ipairs(candidates) do
       full.blocked = true
       full.wanted = math.max(full.cost, full.wanted or 0)
     end
-    if not full.yields then full.holding = true end
     candidate.held_by = full
     held[#held + 1] = candidate
+  elseif is_overdue then
+    overdue = true
+    break
   elseif no_prefetch and #admitted >= immediate then
     break
   else
@@ -216,6 +224,7 @@ local function hold()
     job[STATE], job[PARTITION] = 'held', by.permit
     index_job(id, job)
     save(id, job)
+    by.holding = true
   end
 end
 
@@ -290,4 +299,5 @@ local times = {}
 for number, candidate in ipairs(admitted) do times[number] = candidate.start or false end
 local next_in = recheck_now and 0 or Limits.until_available(names)
 local key_sizes = starts > 0 and Limits.key_sizes(partitions) or {}
-return done(array(9) .. list(claimed) .. pack(#held, scanned_count, #candidates, diverted_list, next_in, times, now, key_sizes))
+local counts = pack(#held, scanned_count, #candidates)
+return done(array(10) .. list(claimed) .. counts .. pack(diverted_list, next_in, times, now, key_sizes, overdue))

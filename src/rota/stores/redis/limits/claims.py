@@ -88,6 +88,8 @@ class Admission(Struct, array_like=True, frozen=True):
     now: Micros
     key_sizes: list[KeySize]
     """The sizes that were set for the keys of the partitions involved. Empty unless the claim reserves start times."""
+    overdue: bool
+    """Whether the claim stopped at a job whose start time belongs to held jobs, which a recheck must requeue first."""
 
 
 class LimitSnapshot(NamedTuple):
@@ -220,6 +222,8 @@ class Admitter:
         advance(request.rotation, claims.jobs[claimed_before:])
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
+        if decided.overdue:
+            return claims.may_recheck
         admitted = len(decided.claimed)
         has_enough = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
         # A reply shorter than `batch` has all queued jobs, unless it ended among skipped jobs or at `max_bytes`.
@@ -359,7 +363,7 @@ class _ClaimProgress:
         self.limited |= decided.held > 0
         # If the script stopped early although slots were free, it met a job that may not be prefetched.
         stopped_early = decided.examined < decided.still_queued
-        self.reserved |= stopped_early and len(decided.claimed) < bounds.slots
+        self.reserved |= stopped_early and len(decided.claimed) < bounds.slots and not decided.overdue
         self.next_in = decided.next_in
         for name, key in decided.diverted:
             partition = Partition(name, key)

@@ -129,21 +129,16 @@ def claim(
         _note_holds(request.rotation, jobs, held)
     if start_times:
         calls.append(("set_start_times", {"ids": list(start_times), "jobs": as_json(start_times)}))
-    holders = [each.by for each in admission.held if not each.yields]
-    calls += partition_update_calls(locked, sizes, admission.usage, holders, skipped, reserves=bool(request.starts))
+    calls += partition_update_calls(locked, sizes, admission.usage, held.values(), skipped, reserves=bool(request.starts))
     if stopped_early or skipped:
         # Wake other workers. They may take the candidates that this claim locked but left, or the jobs that the skipped
         # partitions will release.
         calls.append(("notify", {}))
-    # A due partition that has just held new jobs is rechecked under this lock. Other rechecks skip it while it is locked, so
-    # several workers could otherwise take turns holding a whole backlog, and start nothing.
     next_in: Micros | None
-    yielded_in = {each.by for each in admission.held if each.yields}
-    if overdue := [
-        partition for partition in sorted(yielded_in) if (locked.states[partition].usage.recheck_at or 0) <= locked.now
-    ]:
+    if admission.overdue and not start_times:
+        # The recheck uses this lock. Other rechecks skip a locked partition, and several workers' claims may keep it locked.
         send(calls)
-        other_queues, next_in = release(overdue, send, commit), 0
+        other_queues, next_in = release(admission.overdue, send, commit), 0
     else:
         *_, available_rows, due_rows = commit([*calls, context.next_available, context.any_partition_due])
         other_queues, next_in = False, time_until_available(available_rows, due_rows)
@@ -153,8 +148,8 @@ def claim(
         permits=permits,
         held=len(held),
         limited=limited,
-        reserved=stopped_early and len(admitted) < slots,
-        exhausted=stopped_early or all_seen or is_full,
+        reserved=stopped_early and len(admitted) < slots and not admission.overdue,
+        exhausted=(stopped_early or all_seen or is_full) and not admission.overdue,
         skipped=skipped,
         other_queues=other_queues,
         next_in=next_in,
@@ -280,9 +275,9 @@ def partition_update_calls(
 ) -> list[Call]:
     """Return the query that updates the partitions, if any of them changed.
 
-    `after` has the new usage of the partitions that were used. `holders` are the partitions that have just held a job for
-    lack of capacity, and `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate
-    limit opens `LEAD` early.
+    `after` has the new usage of the partitions that were used. `holders` are the partitions that have just held a job, and
+    `skipped` is as in `ClaimStep`. `reserves` is whether claims reserve start times, in which case a rate limit opens `LEAD`
+    early.
 
     Two times are computed for each partition. `opens_at` is when the partition gains capacity merely because time passes.
     `recheck_at` is when the partition next tries to release held jobs, and is `None` if it holds none.
