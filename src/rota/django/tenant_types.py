@@ -21,7 +21,7 @@ def check_registered_types() -> Iterator[Any]:
     router, tenant_apps = import_module("django_tenants.routers").TenantSyncRouter(), _tenant_apps()
     installed = apps.get_models()
     for cls in REGISTERED:
-        models = [cls] if cls in installed else [model for model in installed if cls in model.__mro__]
+        models: list[Any] = [cls] if cls in installed else [model for model in installed if cls in model.__mro__]
         labels = {model._meta.concrete_model._meta.app_label for model in models}
         if labels and all(router.app_in_list(label, tenant_apps) for label in labels):
             yield checks.Warning(
