@@ -87,7 +87,7 @@ def test_check_reports_a_hidden_eviction_policy_as_unknown(server: RedisServer, 
         return result.exit_code, "eviction policy is unknown" in result.output
 
     with Rota(server.url()) as app:
-        app.send("report").cancel()
+        app.store.open()
     assert check() == (0, False)
     read = health._info
     monkeypatch.setattr(health, "_info", lambda client: {k: v for k, v in read(client).items() if "maxmemory" not in k})
