@@ -23,9 +23,9 @@ class Contender:
     """A query that is true while a job waits or runs; on Redis a script."""
     settings: str
     package: str
-    """What is imported, and whose version is printed."""
+    """The distribution whose version is printed."""
     needs: tuple[str, ...]
-    """What its environment is made of, as pip is told it."""
+    """What its users install for this store, as arguments of `pip install`. A library may import any package that it finds."""
     once_queued: tuple[str, ...] = ()
     """Statements that help it along, run between queueing the jobs and starting the workers."""
     asynchronous: bool = True
@@ -43,9 +43,16 @@ class Contender:
     variables: Mapping[str, str] = field(default_factory=dict)
     """Environment variables for its adapter and its workers."""
 
-    @property
-    def environment(self) -> str:
-        return self.package + ("-with-django" if self.django else "")
+    def needing(self, *more: str) -> Contender:
+        """Return the contender in another environment, which also has the packages that one measure needs."""
+        return replace(self, needs=(*self.needs, *more))
+
+
+def rota_needs(store: str, *extras: str) -> tuple[str, ...]:
+    """Return the arguments that install this checkout with the store's driver and these extras."""
+    if store != "sqlite":
+        extras = (store, *extras)
+    return ("--editable", f"{ROOT}[{','.join(extras)}]" if extras else str(ROOT))
 
 
 ROTA_UNFINISHED = {
@@ -68,7 +75,7 @@ def rota(store: str) -> Contender:
         unfinished=ROTA_UNFINISHED[store],
         settings="8 slots, sync tasks, --log-level warning (no log line per job)",
         package="rota",
-        needs=("--editable", f"{ROOT}[postgres,redis,http]", "pydantic"),
+        needs=rota_needs(store),
     )
 
 
@@ -96,10 +103,10 @@ def flexiq(store: str) -> Contender:
         unfinished="",
         settings=settings,
         package="flexiq",
-        needs=("flexiq[postgres]",),
+        needs=("flexiq[postgres]" if store == "postgres" else "flexiq",),
         asynchronous=False,
         slow=True,
-        measures=("throughput",),
+        measures=("throughput", "latency", "mixed", "cold"),
     )
 
 
@@ -125,7 +132,7 @@ DJANGO_BACKENDS = (
         "rota worker --log-level warning",
         ROTA_UNFINISHED["postgres"],
         "8 slots, --log-level warning",
-        *("--editable", f"{ROOT}[postgres,django]"),
+        *rota_needs("postgres", "django"),
     ),
     django_backend(
         "django-tasks-db",
@@ -144,9 +151,6 @@ DJANGO_BACKENDS = (
 )
 
 HUEY_UNFINISHED = "select exists (select 1 from {table})"
-HUEY_NEEDS = ("huey", "psycopg[binary]", "redis[hiredis]")
-"""One environment for all of its stores."""
-CELERY_NEEDS = ("celery[redis]", "kombu[pgmq]", "psycopg[binary]", "gevent", "redis[hiredis]", "pydantic")
 TASKIQ_UNFINISHED = """
     local group = redis.call('xinfo', 'groups', 'taskiq')[1]
     for at = 1, #group, 2 do
@@ -186,7 +190,7 @@ CONTENDERS = (
         unfinished=HUEY_UNFINISHED.format(table="huey_task"),
         settings="PostgresHuey, one thread, no results, no periodic tasks",
         package="huey",
-        needs=HUEY_NEEDS,
+        needs=("huey", "psycopg[binary]"),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -213,9 +217,9 @@ CONTENDERS = (
         worker=celery_worker("solo", 1),
         unfinished="select exists (select from pgmq.q_celery)",
         settings="as on Redis, with the PGMQ transport installed from SQL, use_notify without throttling, no remote control",
-        measures=("ordinary", "throughput", "latency", "celery-app", "cold", "import"),
+        measures=("ordinary", "throughput", "latency", "mixed", "celery-app", "cold"),
         package="celery",
-        needs=CELERY_NEEDS,
+        needs=("celery", "kombu[pgmq]", "psycopg[binary]"),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -227,11 +231,11 @@ CONTENDERS = (
         adapter="peer_pgqrs",
         worker=("{bin}/python", "-c", "import peer_pgqrs; peer_pgqrs.work()"),
         unfinished="",
-        settings="one consumer loop, 100 messages at a time, no enqueue rate limit; archives every message",
+        settings="one consumer loop, batches of 100, a poll every millisecond, no enqueue rate limit; archives every message",
         package="pgqrs",
         needs=("pgqrs",),
         asynchronous=False,
-        measures=("throughput",),
+        measures=("ordinary", "throughput", "latency", "cold"),
     ),
     flexiq("postgres"),
     Contender(
@@ -256,7 +260,7 @@ CONTENDERS = (
         unfinished=HUEY_UNFINISHED.format(table="task"),
         settings="SqliteHuey, one thread, no results, no periodic tasks, synchronous=full (its default, as Rota's enqueue)",
         package="huey",
-        needs=HUEY_NEEDS,
+        needs=("huey",),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -289,7 +293,7 @@ CONTENDERS = (
             "no events, gossip, mingle or heartbeat, --loglevel WARNING, hiredis"
         ),
         package="celery",
-        needs=CELERY_NEEDS,
+        needs=("celery[redis]", "redis[hiredis]"),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -303,7 +307,7 @@ CONTENDERS = (
         unfinished="return redis.call('exists', 'dramatiq:default.msgs')",
         settings="one process, one thread, dramatiq_queue_prefetch=200, default middleware, hiredis",
         package="dramatiq",
-        needs=("dramatiq[redis]", "redis[hiredis]", "pydantic"),
+        needs=("dramatiq[redis]", "redis[hiredis]"),
         asynchronous=False,
         bulk=False,
         slow=True,
@@ -348,7 +352,7 @@ CONTENDERS = (
         package="mayu",
         needs=("mayu",),
         asynchronous=False,
-        measures=("throughput",),
+        measures=("ordinary", "throughput", "latency", "mixed", "cold"),
     ),
     Contender(
         name="huey",
@@ -358,7 +362,7 @@ CONTENDERS = (
         unfinished="return redis.call('exists', 'huey.redis.huey')",
         settings="RedisHuey, one thread, blocking pop, no results, no periodic tasks, hiredis",
         package="huey",
-        needs=HUEY_NEEDS,
+        needs=("huey", "redis[hiredis]"),
         asynchronous=False,
         bulk=False,
         slow=True,

@@ -1,10 +1,11 @@
-"""An interpreter for each contender: a virtual environment of its own, made on first use."""
+"""An interpreter for each contender: a virtual environment with only the packages that it needs, made on first use."""
 
 from __future__ import annotations
 
+import hashlib
+import os
 import subprocess
 import sys
-from compileall import compile_dir
 from functools import cache
 from pathlib import Path
 
@@ -12,6 +13,8 @@ from bench.contenders import ADAPTERS, ROOT, Contender
 
 WORK = ROOT / ".bench"
 """Everything a run leaves behind but its results: environments, the server, databases, raw figures."""
+# uv's bundled certificates miss a local authority that pip trusts.
+UV = (sys.executable, "-m", "uv", "--system-certs")
 
 
 class Unavailable(Exception):
@@ -21,21 +24,28 @@ class Unavailable(Exception):
 def programs(contender: Contender) -> Path:
     """The folder of the contender's programs, its `python` among them. Made if missing. Raises `Unavailable`."""
     _compile()
-    return _make(contender.environment, contender.needs)
+    return _make(contender.package, contender.needs)
+
+
+def inherited_variables() -> dict[str, str]:
+    """Return this process's environment variables, without those that configure Python or Rota."""
+    return {name: value for name, value in os.environ.items() if not name.startswith(("PYTHON", "ROTA_"))}
 
 
 @cache
-def _make(name: str, needs: tuple[str, ...]) -> Path:
-    folder = WORK / name
-    made = folder / "needs.txt"
+def _make(package: str, needs: tuple[str, ...]) -> Path:
+    """The folder is named after `needs`, so an environment never has a package that only another one asked for."""
     wanted = "\n".join(needs)
+    folder = WORK / "environments" / f"{package}-{hashlib.sha256(wanted.encode()).hexdigest()[:8]}"
+    made = folder / "needs.txt"
     # Rota's own environments also follow its dependencies.
     changed = (ROOT / "pyproject.toml").stat().st_mtime if "--editable" in needs else 0
-    if not made.exists() or made.read_text() != wanted or made.stat().st_mtime < changed:
-        subprocess.run([interpreter(), "-m", "venv", "--clear", str(folder)], check=True)
-        pip = subprocess.run([str(folder / "bin" / "pip"), "install", "--quiet", *needs], capture_output=True, text=True)
-        if pip.returncode:
-            raise Unavailable(f"{name} could not be installed: {pip.stderr.strip().splitlines()[-1]}")
+    if not made.exists() or made.stat().st_mtime < changed:
+        subprocess.run([interpreter(), "-m", "venv", "--clear", "--without-pip", str(folder)], check=True)
+        install = [*UV, "pip", "install", "--quiet", "--compile-bytecode", "--python", str(folder / "bin" / "python"), *needs]
+        done = subprocess.run(install, capture_output=True, text=True)
+        if done.returncode:
+            raise Unavailable(f"{package} could not be installed: {' '.join(done.stderr.split())}")
         made.write_text(wanted)
     return folder / "bin"
 
@@ -52,14 +62,14 @@ def interpreter() -> str:
 
 @cache
 def _compile() -> None:
-    """Compile what runs from its source. For the peers pip has done so, and Python may be told to keep no bytecode."""
-    for folder in (ROOT / "src", ADAPTERS):
-        compile_dir(folder, quiet=1)
+    """Compile what runs from its source. Bytecode is specific to a version of Python, so the contenders' one does it."""
+    command = [interpreter(), "-m", "compileall", "-q", str(ROOT / "src"), str(ADAPTERS)]
+    subprocess.run(command, env=inherited_variables(), check=True)
 
 
 @cache
 def version(package: str, folder: Path) -> str:
     """The installed version of a package."""
     code = f"import importlib.metadata as m; print(m.version({package!r}))"
-    found = subprocess.run([str(folder / "python"), "-c", code], capture_output=True, text=True)
+    found = subprocess.run([str(folder / "python"), "-c", code], env=inherited_variables(), capture_output=True, text=True)
     return found.stdout.strip() or "?"

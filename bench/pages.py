@@ -7,12 +7,12 @@ from pathlib import Path
 
 from bench import report
 from bench.contenders import CONTENDERS, ROOT
-from bench.figures import Results
+from bench.figures import SMALLER_IS_BETTER, Results
 from bench.report import NOT_MEASURED, TITLES, table
-from bench.sections import HEADLINE, SECTIONS, Section
+from bench.sections import HEADLINE, SECTIONS, Figure, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
-ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line; of the others, only Celery and Dramatiq ran it."
+ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line; Celery, Dramatiq and the fastest others ran it."
 
 INTRODUCTION = """\
 # Benchmarks
@@ -21,6 +21,7 @@ These benchmarks compare Rota with other Python task queues, and with what its l
 Task functions are empty unless stated, so the figures show the queue's own overhead, which matters less the longer tasks run.
 The figure in parentheses is Rota's divided by that library's. Ratios depend less on the hardware than rates do, but can
 still vary threefold between machines.
+Each library, Rota included, has a virtual environment with only the packages that it needs for the store and the measure.
 
 ```console
 $ make bench                     # the ordinary job, throughput and limits: about ten minutes
@@ -81,7 +82,30 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
                     row.append(report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    return f"{measured}\n\nOne worker, on {facts['machine']}. {ORDINARY_JOB}"
+    return f"{measured}\n\nOne worker, on {facts['machine']}. {ORDINARY_JOB}\n{_where_behind(rows)}".rstrip()
+
+
+def _where_behind(rows: list[list[str]]) -> str:
+    """Return a sentence that names every cell of the README's table in which another library is better, if there is one."""
+    clauses = []
+    for column, (heading, figure) in enumerate(HEADLINE.items(), start=1):
+        stores = [
+            TITLES[store]
+            for store, rota, other in zip(sorted(TITLES), rows[::2], rows[1::2], strict=True)
+            if _is_behind(figure, rota[column], other[column])
+        ]
+        if stores:
+            clauses.append(f"{heading.lower().removesuffix(' per second')} ({', '.join(stores)})")
+    if len(clauses) > 1:
+        clauses = [", ".join(clauses[:-1]), clauses[-1]]
+    return f"Rota is behind in {' and '.join(clauses)}." if clauses else ""
+
+
+def _is_behind(figure: Figure, rota_cell: str, other_cell: str) -> bool:
+    if NOT_MEASURED in (rota_cell, other_cell):
+        return False
+    rota, other = (float(cell.split()[0].replace(",", "")) for cell in (rota_cell, other_cell))
+    return rota > other if figure.key.startswith(SMALLER_IS_BETTER) else rota < other
 
 
 def _split(page: Path) -> tuple[str, str, str]:

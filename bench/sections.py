@@ -94,8 +94,10 @@ SECTIONS = (
     Section(
         "An ordinary job",
         "A job with a Pydantic model of ten lines as its argument, which logs one line. On Rota it also has a timeout, opens\n"
-        "a per-job resource and keeps its result. Each worker runs with its default settings and logs at INFO: Rota and\n"
-        "Dramatiq with one process of eight threads, and Celery with two child processes. It is timed within a backlog.",
+        "a per-job resource and keeps its result. It is timed within a backlog.\n"
+        "Rota, Dramatiq and Celery run with their default settings and log at INFO: Rota and Dramatiq with one process of\n"
+        "eight threads, and Celery with two child processes. The others are each store's two fastest at empty jobs.\n"
+        "They keep the tuned [settings below](#settings), and log only the job's own line.",
         "ordinary",
         compared=(
             ORDINARY,
@@ -149,7 +151,8 @@ SECTIONS = (
     ),
     Section(
         "Latency",
-        "Time from calling enqueue to the first line of the task function, on an idle worker, over at least 150 jobs.",
+        "Time from calling enqueue to the first line of the task function, on an idle worker, over at least 150 jobs.\n"
+        "pgqrs and flexiq find new jobs by polling, and are set to poll every millisecond.",
         "latency",
         compared=(
             LATENCY,
@@ -281,6 +284,38 @@ SECTIONS = (
             Figure("One job at a time for each of 1,000 keys, 128 slots, 50 ms jobs", "keyed", RATIO),
         ),
         unit="Share of the ideal throughput",
+    ),
+    Section(
+        "Limits beside other jobs",
+        "Two workers of eight slots reach the store through a relay that adds at least 2 ms to each round trip.\n"
+        "Each second, 100 plain jobs of 120 ms arrive, which need twelve slots, and 30 limited jobs of 50 ms.\n"
+        "The limit is one job at a time, or a rate of 20/s. Either allows 20 jobs a second, so a backlog grows.\n"
+        "The figures cover six seconds, after two of warm-up. *Limit* is the share of those 20 a second that started.\n"
+        "*Plain* is the plain jobs that started, divided by those that arrived. *Overtaking* is the share of the limited\n"
+        "jobs that started while an earlier one waited. Jobs that a limiter admits together can swap, which counts too.\n"
+        "Limits apply across workers unless stated. Libraries without such a limit are left out.\n"
+        "\n"
+        "| Library | One at a time | Rate |\n"
+        "| --- | --- | --- |\n"
+        "| Rota | `concurrency=1` | `rate`, evenly spaced |\n"
+        "| celery | none | `rate_limit`, per worker, so a third worker alone serves that task's queue |\n"
+        "| docket | `ConcurrencyLimit` | `RateLimit`, a sliding window |\n"
+        "| dramatiq | `ConcurrentRateLimiter`, with a backoff of 0.1 to 1 s | `WindowRateLimiter`, with the same backoff |\n"
+        "| flexiq | `max_concurrent` | `rate_limit` |\n"
+        "| huey | `lock_task`, with a retry after a second | `rate_limit`, a fixed window |\n"
+        "| mayu | none across workers | `rate_limit`, per worker, so each gets half |\n"
+        "| pgqueuer | `concurrency_limit`; its workers have no cap on slots | none |\n"
+        "| procrastinate | `lock` | none |",
+        "mixed",
+        compared=tuple(
+            figure
+            for limit, label in (("concurrency", "One at a time"), ("rate", "Rate"))
+            for figure in (
+                Figure(f"{label}: limit", f"mixed {limit}", RATIO),
+                Figure(f"{label}: plain", f"mixed {limit} plain", RATIO),
+                Figure(f"{label}: overtaking", f"mixed {limit} overtaking", RATIO),
+            )
+        ),
     ),
     Section(
         "Many queues",
@@ -477,14 +512,9 @@ SECTIONS = (
     Section(
         "Startup time and memory",
         "Cold start is the time from starting the worker command to running a job that is already queued.\n"
-        "Memory is the proportional set size of the worker's processes at that moment.\n"
-        "Import time is what importing the package adds to the interpreter's startup.",
-        "cold,import",
-        compared=(
-            Figure("Cold start", "cold", "{:.2f} s"),
-            Figure("Memory", "cold memory", "{:.0f} MB"),
-            Figure("Import time", "import", "{:.3f} s"),
-        ),
+        "Memory is the proportional set size of the worker's processes at that moment.",
+        "cold",
+        compared=(Figure("Cold start", "cold", "{:.2f} s"), Figure("Memory", "cold memory", "{:.0f} MB")),
     ),
     Section(
         "Idle worker",

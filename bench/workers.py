@@ -18,7 +18,7 @@ import psutil
 
 from bench.adapters.tally import ARRIVED, FIRST, STARTED, open_slots
 from bench.contenders import ADAPTERS, Contender
-from bench.environments import programs
+from bench.environments import inherited_variables, programs
 from bench.stores import Place
 
 PATIENCE = 60.0
@@ -43,7 +43,7 @@ class Run:
 
     def environ(self, **more: str) -> dict[str, str]:
         mine = {"BENCH_URL": self.place.url, "BENCH_TALLY": str(self.folder), "PYTHONPATH": str(ADAPTERS)}
-        return os.environ | mine | {"PYTHONWARNINGS": "ignore", **self.contender.variables} | more
+        return inherited_variables() | mine | {"PYTHONWARNINGS": "ignore", **self.contender.variables} | more
 
     def python(self) -> str:
         return str(programs(self.contender) / "python")

@@ -27,6 +27,14 @@ class Order(BaseModel):
 ORDER = Order(id=1, at=datetime.now(UTC), lines=[Line(sku=f"s{n}", price=Decimal("9.90")) for n in range(10)])
 
 
+def log_to_stderr() -> None:
+    """Write the job's log line also under a worker that configures no logging, or only for warnings."""
+    handler = logging.StreamHandler()
+    handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(name)s %(message)s"))
+    log.addHandler(handler)
+    log.propagate = False
+
+
 def ship(order: Order) -> None:
     log.info("order %s", order.id)
     tally.body()

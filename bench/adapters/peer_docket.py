@@ -29,12 +29,13 @@ def connected(act: Callable[[Docket], Awaitable[object]]) -> None:
     asyncio.run(run())
 
 
-def work() -> None:
-    async def run(docket: Docket) -> None:
-        async with Worker(docket, concurrency=40, minimum_check_interval=timedelta(milliseconds=10)) as worker:
-            await worker.run_forever()
+async def serve(docket: Docket, slots: int) -> None:
+    async with Worker(docket, concurrency=slots, minimum_check_interval=timedelta(milliseconds=10)) as worker:
+        await worker.run_forever()
 
-    connected(run)
+
+def work() -> None:
+    connected(lambda docket: serve(docket, 40))
 
 
 def setup() -> None:

@@ -23,6 +23,11 @@ def noop() -> None:
     tally.body()
 
 
+@queue.task(name="stamped")
+def stamped(sent: int) -> None:
+    tally.stamped(sent)
+
+
 def setup() -> None:
     """Its tables are made as it opens."""
 
@@ -33,3 +38,11 @@ def enqueue(n: int) -> None:
 
 def bulk(n: int) -> None:
     script.all_at_once(lambda jobs: [noop.map([()] * min(1_000, jobs - at)) for at in range(0, jobs, 1_000)], n)
+
+
+def ping(n: int) -> None:
+    script.ping(stamped.delay, n)
+
+
+def wake() -> None:
+    stamped.delay(1)

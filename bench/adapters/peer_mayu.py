@@ -17,6 +17,11 @@ def noop() -> None:
     tally.body()
 
 
+@app.task(name="stamped")
+def stamped(sent: int) -> None:
+    tally.stamped(sent)
+
+
 def setup() -> None:
     """It needs none."""
 
@@ -28,3 +33,11 @@ def enqueue(n: int) -> None:
 def bulk(n: int) -> None:
     """It has no bulk call, so this only fills the queue."""
     script.all_at_once(lambda jobs: [noop.delay() for _ in range(jobs)], n)
+
+
+def ping(n: int) -> None:
+    script.ping(stamped.delay, n)
+
+
+def wake() -> None:
+    stamped.delay(1)

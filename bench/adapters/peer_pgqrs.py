@@ -30,34 +30,51 @@ def setup() -> None:
     connected(install)
 
 
-def enqueue(n: int) -> None:
-    async def send(store: Any) -> None:
-        producer = await store.producer(QUEUE)
-        await script.aone_by_one(lambda: producer.enqueue({}), n)
+def producing(act: Callable[[Any], Awaitable[object]]) -> None:
+    async def run(store: Any) -> None:
+        await act(await store.producer(QUEUE))
 
-    connected(send)
+    connected(run)
+
+
+def enqueue(n: int) -> None:
+    producing(lambda producer: script.aone_by_one(lambda: producer.enqueue({}), n))
 
 
 def bulk(n: int) -> None:
-    async def send(store: Any) -> None:
-        producer = await store.producer(QUEUE)
+    async def fill(producer: Any, jobs: int) -> None:
+        for at in range(0, jobs, 1_000):
+            await pgqrs.enqueue_batch(producer, [{}] * min(1_000, jobs - at))
 
-        async def fill(jobs: int) -> None:
-            for at in range(0, jobs, 1_000):
-                await pgqrs.enqueue_batch(producer, [{}] * min(1_000, jobs - at))
+    producing(lambda producer: script.aall_at_once(lambda jobs: fill(producer, jobs), n))
 
-        await script.aall_at_once(fill, n)
 
-    connected(send)
+def ping(n: int) -> None:
+    producing(lambda producer: script.aping(lambda sent: producer.enqueue({"sent": sent}), n))
+
+
+def wake() -> None:
+    producing(lambda producer: producer.enqueue({"sent": 1}))
+
+
+def consume(handle: Callable[[Any], None]) -> None:
+    async def run(store: Any) -> None:
+        consumer = await store.consumer(QUEUE)
+        while True:
+            while messages := await consumer.dequeue(batch_size=100):
+                for message in messages:
+                    handle(message)
+                await consumer.archive_many([each.id for each in messages])
+            await asyncio.sleep(0.001)
+
+    connected(run)
 
 
 def work() -> None:
-    async def consume(store: Any) -> None:
-        consumer = await store.consumer(QUEUE)
-        while messages := await consumer.dequeue(batch_size=100):
-            for _ in messages:
-                tally.body()
-            await consumer.archive_many([each.id for each in messages])
-        await asyncio.Event().wait()
+    def handle(message: Any) -> None:
+        if payload := message.payload:
+            tally.stamped(payload["sent"])
+        else:
+            tally.body()
 
-    connected(consume)
+    consume(handle)

@@ -15,7 +15,6 @@ import tally
 from rota import Rota
 from rota.model import Claimed, ClaimRequest, Completion, Succeeded, WorkerRow
 from rota.stores import Store, open_store
-from rota.stores.sql import queries
 
 app = Rota(script.url())
 WORKER = "bench"
@@ -87,6 +86,8 @@ def bare_write(n: int) -> None:
 
 def enqueue_silently(n: int) -> None:
     """The same enqueue, by an insert that has lost its notification."""
+    from rota.stores.sql import queries
+
     texts = dict(queries.load("postgres"))
     name = "insert_one"
     texts[name], found = re.subn(r"^returning \(.*pg_notify.*", "returning null", texts[name], flags=re.MULTILINE | re.DOTALL)

@@ -9,20 +9,20 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-import psycopg
 import script
 import tally
 
 from rota import Rota
 
 app = Rota(script.url())
+if not (on_sqlite := app.url.startswith("sqlite")):
+    import psycopg
 _thread = threading.local()
 
 
 @contextmanager
 def transaction() -> Iterator[Any]:
     """Each thread keeps its connection, as a pool would."""
-    on_sqlite = app.url.startswith("sqlite")
     if not hasattr(_thread, "connection"):
         path = app.url.removeprefix("sqlite:///")
         _thread.connection = sqlite3.connect(path, timeout=60) if on_sqlite else psycopg.connect(app.url, autocommit=True)

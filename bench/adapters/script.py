@@ -2,11 +2,11 @@
 
 Answers are JSON lines on stdout. Only the standard library is used, since every contender's interpreter runs it.
 The adapter is imported, not run, so that its tasks have the same names here as in its worker.
+Workers import this module too, so only the functions that need asyncio import it: it would slow a sync worker's start.
 """
 
 from __future__ import annotations
 
-import asyncio
 import importlib
 import json
 import os
@@ -59,14 +59,15 @@ async def aone_by_one(send: Callable[[], Awaitable[object]], n: int) -> None:
     for _ in range(WARM_UP):
         await send()
     wait_at_gate()
-    start = time.monotonic_ns()
+    start, cpu = time.monotonic_ns(), time.process_time()
     for _ in range(n):
         await send()
-    answer(start=start, end=time.monotonic_ns(), jobs=n)
+    answer(start=start, end=time.monotonic_ns(), jobs=n, cpu=time.process_time() - cpu)
 
 
 async def many_callers(send: Callable[[], Coroutine[object, object, object]], n: int, callers: int) -> None:
     """Time `n` calls made by `callers` coroutines, each of which waits for its own before the next."""
+    import asyncio
 
     async def caller(calls: int) -> None:
         for _ in range(calls):
@@ -157,6 +158,8 @@ def workflow(send: Callable[[int], object], size: int, repeats: int) -> None:
 
 
 async def aping(send: Callable[[int], Awaitable[object]], n: int) -> None:
+    import asyncio
+
     if "BENCH_RATE" in os.environ:
         for pause in steady_pauses(n):
             await asyncio.sleep(pause)

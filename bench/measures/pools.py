@@ -6,7 +6,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from bench.cases import case, steady_rate
-from bench.contenders import ROOT, Contender, celery_worker
+from bench.contenders import Contender, celery_worker, rota_needs
 from bench.session import Measure, Session, is_rota, rate
 from bench.usage import proportional_megabytes
 
@@ -50,8 +50,7 @@ def application(session: Session, contender: Contender) -> None:
             contender,
             adapter="peer_celery",
             worker=("{bin}/python", *command.split()),
-            package="rota-with-celery",
-            needs=("--editable", f"{ROOT}[celery,redis,postgres]"),
+            needs=rota_needs(contender.store, "celery"),
             variables={"BENCH_ON_ROTA": "1"},
         )
         setups, jobs = [replace(on_rota, variables={**on_rota.variables, "BENCH_ACK": ack}) for ack in ("late", "early")], 6_000
@@ -71,6 +70,8 @@ def application(session: Session, contender: Contender) -> None:
 
 def _celery(celery: Contender, pool: Pool, prefetch: int, ack: str) -> Contender:
     worker = celery_worker(pool.celery_pool, pool.concurrency, prefetch)
+    if pool.celery_pool == "gevent":
+        celery = celery.needing("gevent")
     return replace(celery, worker=worker, variables={"BENCH_CASE": pool.case, "BENCH_ACK": ack})
 
 

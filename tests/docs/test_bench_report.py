@@ -9,6 +9,7 @@ import pytest
 from bench import estimates, pages, report
 from bench.figures import Results, Samples
 from bench.measures import DEFAULT, FOR_DEVELOPERS, NAMES
+from bench.measures.mixed import overtakers
 from bench.sections import SECTIONS
 
 THROUGHPUT = {
@@ -72,6 +73,33 @@ def test_the_readme_has_only_the_best_other_library_of_a_store(root: Path) -> No
     save(root, "ordinary", {("redis", "ordinary", name): [rate] for name, rate in rates.items()})
     rows = [line for line in (root / "README.md").read_text("utf-8").splitlines() if "Redis" in line]
     assert rows == ["| **Rota on Redis** | 3,000 |", "| Best other on Redis | 1,300 (dramatiq) |"]
+
+
+def test_the_readme_names_each_cell_in_which_rota_is_behind(root: Path) -> None:
+    enqueues = {"postgres": (900, 1_100), "redis": (3_000, 3_000), "sqlite": (2_000, 6_000)}
+    latencies = {"postgres": (9.0, 10.0), "redis": (2.4, 2.1)}
+    for name, figure, pairs in (("throughput", "enqueue", enqueues), ("latency", "latency call", latencies)):
+        samples = {
+            (store, figure, library): [value]
+            for store, pair in pairs.items()
+            for library, value in zip(("rota", "huey"), pair, strict=True)
+        }
+        save(root, name, samples)
+    readme = (root / "README.md").read_text("utf-8")
+    assert "Rota is behind in enqueues (PostgreSQL, SQLite) and median latency (Redis)." in readme
+
+
+@pytest.mark.parametrize(
+    ("starts", "expected"),
+    [
+        pytest.param([0, 1, 2], set(), id="in order"),
+        pytest.param([2, 0, 1, 3], {2}, id="one job passes two"),
+        pytest.param([1, 2, 0, 3], {1, 2}, id="two jobs pass one"),
+        pytest.param([0, 2, 3], {2, 3}, id="the passed job never starts"),
+    ],
+)
+def test_a_job_overtakes_if_it_starts_while_an_earlier_one_waits(starts: list[int], expected: set[int]) -> None:
+    assert overtakers(starts) == expected
 
 
 def test_a_page_has_the_figures_of_one_machine(root: Path) -> None:

@@ -1,0 +1,24 @@
+"""The ordinary job on mayu: the Pydantic argument and the log line, without a result."""
+
+from __future__ import annotations
+
+import script
+from order import ORDER, Order, log_to_stderr, ship
+from peer_mayu import app, setup  # noqa: F401
+
+log_to_stderr()
+
+
+@app.task(name="process")
+def process(order: dict[str, object]) -> None:
+    ship(Order.model_validate(order))
+
+
+def enqueue(n: int) -> None:
+    script.one_by_one(lambda: process.delay(ORDER.model_dump(mode="json")), n)
+
+
+def fill(n: int) -> None:
+    order = ORDER.model_dump(mode="json")
+    for _ in range(n):
+        process.delay(order)

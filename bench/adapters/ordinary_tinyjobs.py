@@ -1,0 +1,18 @@
+"""The ordinary job on tinyjobs: the Pydantic argument and the log line, without a result."""
+
+from __future__ import annotations
+
+import script
+from order import ORDER, Order, log_to_stderr, ship
+from peer_tinyjobs import app, setup  # noqa: F401
+
+log_to_stderr()
+
+
+@app.task
+async def process(order: dict[str, object]) -> None:
+    ship(Order.model_validate(order))
+
+
+def enqueue(n: int) -> None:
+    script.one_by_one(lambda: process.enqueue(ORDER.model_dump(mode="json")), n)
