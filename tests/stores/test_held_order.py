@@ -6,9 +6,9 @@ import pytest
 
 from rota import Limit
 from rota._utils.clock import SECOND
-from rota.model import ClaimRequest, State
+from rota.model import ClaimRequest, Rotation
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, ids, put, state
+from rota.testing.contract.helpers import NOW, ids, put
 from rota.testing.contract.limits.helpers import job, join_worker, mail
 from rota.testing.limit_cases import DeclaredLimits
 
@@ -34,20 +34,17 @@ def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store)
     jobs = [each.id for each in put(store, *(job() for _ in range(10)))]
     assert reserve(store, worker, fast, 0, slots=10) == jobs[:6]
     store.admit(ClaimRequest(worker, (), 1, 1, starts=1), fast, NOW + SECOND)  # requeues one job, for a worker with one slot
-    [new] = put(store, job(), now=NOW + 1)
+    put(store, job(), now=NOW + 1)
     assert reserve(store, worker, fast, 1000) == jobs[6:7]
-    assert state(store, new.id) is State.QUEUED  # holding a backlog would slow a fast rate
     assert reserve(store, worker, fast, 1000, slots=3) == jobs[7:]
 
 
-def test_a_claim_that_stops_at_a_due_partition_rechecks_it(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
-    """On Postgres, a recheck finds the partition locked again and again while other workers' claims stop there."""
-    monkeypatch.setattr("rota.stores.sql.limits.admit.MAX_RECHECKS", 0)
-    worker = join_worker(store)
-    _, held = put(store, job(), job())
-    reserve(store, worker, SLOW, 0)
-    put(store, job(), now=NOW + 1)
-    assert reserve(store, worker, SLOW, 200) + reserve(store, worker, SLOW, 200) == [held.id]
+def test_new_jobs_use_the_rate_that_a_recheck_of_one_job_at_a_time_would_waste(store: Store) -> None:
+    worker, limits = join_worker(store), mail(rate=Limit("100/s", burst=10, cost=lambda: 5))
+    _, _, held, _ = put(store, *(job(fair="a") for _ in range(4)))
+    store.admit(ClaimRequest(worker, ("default",), 8, 8), limits, NOW)
+    [new] = put(store, job(fair="a"), now=NOW + 1)
+    assert reserve(store, worker, limits, 1000, rotation=Rotation(by_key=True)) == [held.id, new.id]
 
 
 def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:
@@ -81,4 +78,4 @@ def test_no_key_is_overtaken_when_more_are_due_than_one_claim_rechecks(store: St
     held = put_one_each(NOW)
     reserve(store, worker, limits, 0, slots=1000)
     put_one_each(NOW + 1)
-    assert {id for _ in range(3) for id in reserve(store, worker, limits, 1000, slots=1000)} == held
+    assert {id for _ in range(2) for id in reserve(store, worker, limits, 1000, slots=1000)} == held

@@ -45,7 +45,7 @@ EXEMPT = {
     """,
     "a time": """
         *_TIMEOUT *_TIMEOUTS *_INTERVAL *_LEASE _COMMIT_TIME HORIZON LEAD RETRY_AFTER REMEMBER_FOR RESUME_WINDOW DAY NEVER
-        LONGEST_SLACK MAX_OFFER_AGE MAX_MARGIN
+        LAST_CALL LONGEST_SLACK MAX_OFFER_AGE MAX_MARGIN
     """,
     "a ratio or a number of tries": "*_FACTOR *_DIVISOR *_PERCENT *_TRIES _COST_STEP",
     "the most batches, or jobs, after which a call gives up or estimates": """

@@ -12,6 +12,7 @@ from hypothesis import strategies as st
 
 from rota._utils.clock import SECOND, Micros
 from rota.rules.limits.admission import (
+    LAST_CALL,
     MIN_POLL_INTERVAL,
     Admission,
     Admitted,
@@ -402,3 +403,14 @@ def test_a_job_that_a_quota_holds_for_the_sake_of_a_faster_rate_is_not_overtaken
     jobs = [Candidate("first", (fast, quota)), Candidate("second", (quota,))]
     admission = admit(jobs, sizes, {quota: Usage(started_at=NOW)}, NOW, 2, starts=2)
     assert [(held.id, held.by) for held in admission.held] == [("first", quota), ("second", quota)]
+
+
+def test_new_jobs_take_the_start_times_of_held_jobs_only_once_those_are_about_to_be_missed() -> None:
+    partition, rate = Partition("partner"), Rate(50, SECOND)
+    jobs = [Candidate(id, (partition,), is_new=True) for id in "abc"]
+
+    def admitted(ms_until_start: int) -> list[str]:
+        usage = Usage(started_at=NOW + ms_until_start * 1000 - rate.interval, recheck_at=NOW - 1)
+        return admit(jobs, {"partner": rate}, {partition: usage}, NOW, slots=8, starts=8, overtake_within=LAST_CALL).admitted
+
+    assert (admitted(40), admitted(10)) == ([], ["a", "b", "c"])

@@ -88,8 +88,6 @@ class Admission(Struct, array_like=True, frozen=True):
     now: Micros
     key_sizes: list[KeySize]
     """The sizes that were set for the keys of the partitions involved. Empty unless the claim reserves start times."""
-    overdue: bool
-    """Whether the claim stopped at a job whose start time belongs to held jobs, which a recheck must requeue first."""
 
 
 class LimitSnapshot(NamedTuple):
@@ -212,7 +210,8 @@ class Admitter:
         if not found.jobs:
             return claims.stop(found.next_in)
         needs = _needs(limits, snapshot.sizes, _in_claim_order(request, found.jobs, batch))
-        decided = self._decide(request, snapshot, needs, bounds, now)
+        # If more partitions are due than a claim rechecks, no new job may overtake: the same keys would be last in every claim.
+        decided = self._decide(request, snapshot, needs, bounds, may_overtake=found.next_in != 0, now=now)
         if isinstance(decided, bool):
             return True  # an override changed in the meantime
         if decided is None:  # the worker is not registered
@@ -222,8 +221,6 @@ class Admitter:
         advance(request.rotation, claims.jobs[claimed_before:])
         if found.next_in == 0:  # partitions are still due for a recheck
             claims.next_in = 0
-        if decided.overdue:
-            return claims.may_recheck
         admitted = len(decided.claimed)
         has_enough = admitted >= bounds.left or (claims.limited and admitted >= bounds.slots)
         # A reply shorter than `batch` has all queued jobs, unless it ended among skipped jobs or at `max_bytes`.
@@ -264,7 +261,13 @@ class Admitter:
         return _candidates(self._client.run("candidates", *arguments, now=now))
 
     def _decide(
-        self, request: ClaimRequest, snapshot: LimitSnapshot, needs: _Needs, bounds: Bounds, now: Micros | None
+        self,
+        request: ClaimRequest,
+        snapshot: LimitSnapshot,
+        needs: _Needs,
+        bounds: Bounds,
+        may_overtake: bool,
+        now: Micros | None,
     ) -> Admission | bool | None:
         """Have the server claim or hold each candidate.
 
@@ -291,6 +294,7 @@ class Admitter:
             bounds.starts,
             _by_key(request),
             _by_number(ids, needs.costs),
+            may_overtake,
         )
         decided: Admission | bool | None = _decided(self._client.run("admit", *arguments, now=now))
         return decided
@@ -363,7 +367,7 @@ class _ClaimProgress:
         self.limited |= decided.held > 0
         # If the script stopped early although slots were free, it met a job that may not be prefetched.
         stopped_early = decided.examined < decided.still_queued
-        self.reserved |= stopped_early and len(decided.claimed) < bounds.slots and not decided.overdue
+        self.reserved |= stopped_early and len(decided.claimed) < bounds.slots
         self.next_in = decided.next_in
         for name, key in decided.diverted:
             partition = Partition(name, key)

@@ -3,8 +3,8 @@
 A partition is the part of a limit that applies to one key. A partition that holds jobs has a time for its next recheck, and is
 due once that time has come. In a recheck, the partition releases held jobs if it has capacity: the jobs become queued again.
 
-The transactions are separate to keep the lock order. A transaction that looks for due partitions skips those that are locked.
-A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
+The transactions are separate to keep the lock order. A transaction that releases held jobs skips the partitions that are
+locked. A transaction that claims locks the partitions of its candidates in sorted order, and waits for those locks.
 """
 
 from __future__ import annotations
@@ -17,12 +17,14 @@ from rota._utils.clock import Micros
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Reserved, Rotation
 from rota.rules.limits.admission import (
     HORIZON,
+    LAST_CALL,
     LEAD,
     RETRY_HORIZON,
     Candidate,
     Costs,
     Usage,
     admit,
+    requeues_singly,
     size_of,
     starts_until,
 )
@@ -38,6 +40,7 @@ from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits.claim import claim, partition_update_calls, time_until_available
 from rota.stores.sql.limits.turns import Band, held_in_turn, note_move
 from rota.stores.sql.limits.usage import (
+    PARTITION_BATCH,
     RECHECK_INTERVAL,
     AdmissionContext,
     LockedPartitions,
@@ -84,17 +87,19 @@ def admit_jobs(database: Database, request: ClaimRequest, limits: Limits, now: M
     held = rechecks = 0
     limited = prefetch_refused = released_to_other_queues = False
     more = True  # whether more jobs may be waiting than this call has examined
+    overtake_within: Micros | None = LAST_CALL
     next_in = None
     starts = None
     release = partial(release_held_jobs, context, multipliers)
     for _ in range(MAX_STEPS):
-        may_release = rechecks < MAX_RECHECKS
-        step = database.fast_transaction(partial(claim, context, len(claims), limited, release, may_release))
-        released_to_other_queues |= step.other_queues
+        recheck = release if rechecks < MAX_RECHECKS else None
+        step = database.fast_transaction(partial(claim, context, len(claims), limited, recheck, overtake_within))
         # The step claimed nothing, because partitions had to release their held jobs first. Then the claim is tried again.
         if step.due:
             rechecks += 1
+            overtake_within = _overtake_within(step.rechecked)
             next_in = 0
+            released_to_other_queues |= step.other_queues
             continue
         claims += step.claimed
         advance(request.rotation, step.claimed)
@@ -136,6 +141,15 @@ def reserve_starts(
     return database.fast_transaction(reserve)
 
 
+def _overtake_within(rechecked: int) -> Micros | None:
+    """Return how near a start time of held jobs must be for a new job to take it, after a recheck of this many partitions."""
+    if rechecked == PARTITION_BATCH:
+        return None  # more partitions are due, and the same keys could be overtaken in every claim
+    if rechecked == 0:
+        return LEAD  # other claims have the locks, so a recheck would be late for any start time that is due
+    return LAST_CALL
+
+
 def _has_work(database: Database, context: AdmissionContext) -> bool:
     """Return whether there are jobs to claim or partitions to recheck, without taking a lock."""
     request = context.request
@@ -143,13 +157,9 @@ def _has_work(database: Database, context: AdmissionContext) -> bool:
 
 
 def _starts_to_release(request: ClaimRequest, rate: Rate, usage: Usage, now: Micros) -> int:
-    """Return how many held jobs a partition of a rate limit releases.
-
-    If jobs have costs and keys take turns, one job is released at a time. Otherwise a cheaper job could take the turn of a
-    costlier one.
-    """
-    one_at_a_time = rate.has_costs and request.rotation is not None and request.rotation.by_key
-    most = 1 if one_at_a_time else max(1, request.starts or request.slots)
+    """Return how many held jobs a partition of a rate limit releases."""
+    by_key = request.rotation is not None and request.rotation.by_key
+    most = 1 if requeues_singly(rate, by_key) else max(1, request.starts or request.slots)
     until = now + HORIZON if request.starts else now
     return min(starts_until(rate, usage, now, until), most)
 

@@ -30,7 +30,7 @@ RECHECK_INTERVAL: Micros = 60 * SECOND
 _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
 """The time between rechecks of a partition in which an adopted job runs. That job's worker does not report when it ends."""
 
-_PARTITION_BATCH = 100
+PARTITION_BATCH = 100
 """Maximum number of partitions that one transaction rechecks."""
 
 _key_size = lru_cache(256)(read_size)
@@ -61,7 +61,7 @@ class AdmissionContext(Struct, frozen=True):
         return "due_partitions", {
             "names": self.names,
             "worker": self.request.worker,
-            "limit": _PARTITION_BATCH,
+            "limit": PARTITION_BATCH,
             "now": self.now,
         }
 

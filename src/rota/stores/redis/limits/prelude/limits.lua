@@ -183,8 +183,8 @@ function Limits.until_available(names)
 end
 
 -- HORIZON is how far ahead a claim reserves start times. LEAD is how long before a rate's next free start time its held jobs
--- are claimed.
-local HORIZON, LEAD = 100000, 50000
+-- are claimed. A start time within LAST_CALL is too near for a job that is still held.
+local HORIZON, LEAD, LAST_CALL = 100000, 50000, 25000
 
 -- Return how many held jobs could start by the time `last`. With costs this is an estimate, which is at least one if any job
 -- could start.
