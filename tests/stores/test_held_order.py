@@ -62,7 +62,7 @@ def test_a_new_job_takes_a_due_start_that_a_locked_partition_would_waste(postgre
         [new] = put(store, job(), now=NOW + 1)
         with psycopg.connect(url) as other:  # another worker's claim, which keeps this one from rechecking the partition
             other.execute("select from rota_rooms for update")
-            claimed = pool.submit(reserve, store, worker, SLOW, 160)
+            claimed = pool.submit(reserve, store, worker, SLOW, 160)  # 40 ms early: within LEAD, but before LAST_CALL
             eventually(lambda: other.execute("select 1 from pg_locks where not granted").fetchall())
         assert claimed.result() == [new.id]
 
