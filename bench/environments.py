@@ -15,6 +15,8 @@ WORK = ROOT / ".bench"
 """Everything a run leaves behind but its results: environments, the server, databases, raw figures."""
 # uv's bundled certificates miss a local authority that pip trusts.
 UV = (sys.executable, "-m", "uv", "--system-certs")
+METADATA = (ROOT / "pyproject.toml", ROOT / "src" / "rota" / "_utils" / "version.py")
+"""An editable install keeps Rota's dependencies and version as it found them, so a change to these files renews it."""
 
 
 class Unavailable(Exception):
@@ -38,8 +40,7 @@ def _make(package: str, needs: tuple[str, ...]) -> Path:
     wanted = "\n".join(needs)
     folder = WORK / "environments" / f"{package}-{hashlib.sha256(wanted.encode()).hexdigest()[:8]}"
     made = folder / "needs.txt"
-    # Rota's own environments also follow its dependencies.
-    changed = (ROOT / "pyproject.toml").stat().st_mtime if "--editable" in needs else 0
+    changed = max(path.stat().st_mtime for path in METADATA) if "--editable" in needs else 0
     if not made.exists() or made.stat().st_mtime < changed:
         subprocess.run([interpreter(), "-m", "venv", "--clear", "--without-pip", str(folder)], check=True)
         install = [*UV, "pip", "install", "--quiet", "--compile-bytecode", "--python", str(folder / "bin" / "python"), *needs]
