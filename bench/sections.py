@@ -96,7 +96,7 @@ SECTIONS = (
         "A job with a Pydantic model of ten lines as its argument, which logs one line. On Rota it also has a timeout, opens\n"
         "a per-job resource and keeps its result. It is timed within a backlog.\n"
         "Rota, Dramatiq and Celery run with their default settings and log at INFO: Rota and Dramatiq with one process of\n"
-        "eight threads, and Celery with two child processes. The others are each store's two fastest at empty jobs.\n"
+        "eight threads, and Celery with two child processes. The others include each store's fastest at empty jobs.\n"
         "They keep the tuned [settings below](#settings), and log only the job's own line.",
         "ordinary",
         compared=(
