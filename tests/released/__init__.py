@@ -31,6 +31,7 @@ RELEASES = {
     "0.6.0": "b091882a",
     "0.7.0": "483b7300",
     "0.8.0": "66ee7cf1",
+    "0.9.0": "3652ebb2",
 }
 """The commit of each release, oldest first. Releases that share a version also have their SQL schema in their name."""
 FIRST, *_, LAST = RELEASES

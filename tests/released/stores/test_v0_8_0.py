@@ -9,6 +9,8 @@ from released.programs.v0_8_0 import TENANT_SCHEDULE, Program
 from rota import State
 from rota.admin.health.problems.tenants import paused_for_tenants
 
+pytestmark = pytest.mark.slow
+
 RELEASE = "0.8.0"
 
 
@@ -24,7 +26,6 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_every_job_goes_on_where_it_was(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
