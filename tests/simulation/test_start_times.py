@@ -7,7 +7,7 @@ from statistics import median
 
 import pytest
 
-from rota import State
+from rota import Limit, State
 from simulation.world import LEASE, TASKS, World
 
 
@@ -89,3 +89,29 @@ def test_a_rate_that_equals_the_quota_keeps_it_and_uses_it(
         assert period / median(windows) >= 0.97
 
     World("once", 1).check(scenario)
+
+
+@pytest.mark.parametrize(("interval", "expires"), [(1, 1.6), (3, 4)], ids=["a later start is free", "none is in reach"])
+def test_a_job_that_misses_its_start_time_expires_and_leaves_the_next_to_another(
+    monkeypatch: pytest.MonkeyPatch, interval: int, expires: float
+) -> None:
+    monkeypatch.setitem(TASKS, "timed", {"rate": Limit(f"1/{interval}s", name="partner"), "expires": expires})
+    monkeypatch.setitem(TASKS, "plain", {"rate": Limit(f"1/{interval}s", name="partner")})
+
+    def scenario(world: World) -> None:
+        def script(call: str, message: str) -> float:
+            return next(delays, 0.0) if (call, message) == ("record_starts", "replies") else 0.0
+
+        delays = iter([interval + 0.4])
+        began = world.kernel.now
+        late = world.enqueue("timed", 0)
+        world.promises.cancelled[late] = 0  # by its expiry
+        others = [world.enqueue("plain", 0) for _ in range(2)]
+        world.start_worker(8).inject(script)
+        world.kernel.sleep(expires + 0.1)
+        assert world.promises.row(late).expired
+        world.settle()
+        assert [run.id for run in world.promises.runs] == others
+        assert 2 * interval < world.promises.runs[-1].at - began < 2.2 * interval
+
+    World("plain", 0).check(scenario)

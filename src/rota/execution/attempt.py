@@ -261,6 +261,9 @@ class Attempt:
         """Whether it is too late to start the job."""
         return self.start_by is not None and monotonic() >= self.start_by
 
+    def expires_within(self, span: Micros) -> bool:
+        return self.start_by is not None and monotonic() + span / SECOND >= self.start_by
+
     @property
     def others(self) -> Sequence[Attempt]:
         """The other items of the batch that this attempt leads."""

@@ -155,13 +155,15 @@ def test_of_the_jobs_that_missed_their_start_the_first_in_line_get_the_free_slot
     assert claims.sent[0][0] == [(second, Released("it missed its start time under a rate limit", keeps_position=True))]
 
 
-@pytest.mark.parametrize("obstacle", ["recorded start", "no start time", "shutdown"])
+@pytest.mark.parametrize("obstacle", ["recorded start", "near expiry", "no start time", "shutdown"])
 def test_a_job_that_missed_its_start_and_cannot_wait_is_released(parts, obstacle):
     worker = parts(rate="20/s")
     claims, [attempt] = Claims(worker), missed(worker)
     match obstacle:
         case "recorded start":
             attempt.send_start()
+        case "near expiry":
+            attempt.start_by = monotonic() + 0.09
         case "no start time":
             worker.replies["reserve_starts"] = Reserved({}, 0, {})
         case "shutdown":

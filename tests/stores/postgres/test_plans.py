@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
+from contextlib import closing
 
 import pytest
 
@@ -136,6 +137,20 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(session: Session) ->
     inner = steps[steps.rindex("Nested Loop", 0, steps.index("LockRows", steps.index("Sort"))) :]
     assert "Index Scan using rota_jobs_ready" in inner, steps
     assert "Sort" not in inner, steps
+
+
+def test_held_jobs_are_taken_in_the_order_of_their_index_although_all_have_an_expiry(planner: PostgresServer) -> None:
+    with planner.schema() as url, closing(open_store(url)) as store:
+        store.insert(NewJob(new_id(), "t", "q1", "[]", expires_at=n + 1, fair=str(n % 9)) for n in range(5_000))
+        database = database_of(store)
+        table = database._queries.table("rota_jobs")
+        with database._pool.session(database._queries, "generic") as session:
+            session.driver().execute(f"update {table} set state = 'held', held_limit = 'mail', held_key = ''")
+            session.driver().execute(f"analyze {table}")
+            for query in ("release_held", "first_held_jobs", "hand_over"):
+                steps = kept_plan(session, query)
+                assert re.search(r"using rota_jobs_held .*\n.*Index Cond.*\n.*Filter: .*expires_at", steps), steps
+                assert not re.search(r"Sort Key: rota_jobs\w*\.priority", steps), steps
 
 
 def test_plans_are_made_for_the_tables_as_they_are(session: Session) -> None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import logging
 import time
 from collections.abc import Mapping
+from contextlib import suppress
 from functools import partial
 from typing import Any, Protocol, cast
 
@@ -19,6 +20,7 @@ from rota.model import Claimed, Reserved
 from rota.rules.limits.admission import HORIZON
 from rota.rules.limits.pacing import ClockOffset, tolerance
 from rota.rules.limits.partitions import Partition
+from rota.stores.base import Store
 from rota.stores.fallback import extended, implements
 from rota.tasks.app_protocol import App
 from rota.tasks.limits.registry import LimitRegistry, WithMargins
@@ -71,15 +73,20 @@ def reservation_for(
     )
 
 
-async def wait_for_start(attempt: PacedAttempt, *, blocking: bool) -> bool:
+async def wait_for_start(attempt: PacedAttempt, *, blocking: bool, expires_at: float | None = None) -> bool:
     """Wait for the attempt's start time, or for a new one if the job is late. Return false if none is free within a second.
 
-    A stop request ends the wait too. With `blocking`, this coroutine never yields.
+    A stop request ends the wait too. A job waits for no start time after `expires_at`, and leaves that time to the next job.
+    With `blocking`, this coroutine never yields.
     """
     assert attempt.reservation is not None
     if attempt.reservation.ready_at is None:
         attempt.reserve(replace(attempt.reservation, ready_at=monotonic()))
     while attempt.stop is None:
+        if expires_at is not None and attempt.reservation.start_at > max(expires_at, monotonic()):
+            with suppress(StoreError):  # the start time then stays unused
+                await call_blocking(partial(_refund, attempt), in_place=blocking)
+            return False
         await _sleep(attempt.reservation.start_at - monotonic(), blocking=blocking)
         if monotonic() <= attempt.reservation.start_by:
             return True
@@ -107,19 +114,14 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     The refund comes first, so that a job under a slow rate starts now unless a later job has a start time.
     """
     job, missed = attempt.job, attempt.reservation
-    app = cast(App, attempt.task.client.app)
-    limits = app._limit_registry
     assert missed is not None
-    assert limits is not None
+    store, limits = _store_and_limits(attempt)
     partitions = [Partition(name, key) for name, key in missed.rates]
-    costs = {**(limits.costs(job.id, job.task, job.args) or {}), **(attempt.units.paid or {})}
+    costs = _costs_paid(attempt, limits)
     try:
-        store = extended(app.store)
-        if implements(app.store, "adjust_costs") and not missed.is_used:
-            attempt.note_paid({each.limit: 0 for each in partitions})  # first, so that a lost reply refunds nothing twice
-            store.adjust_costs({each: -costs.get(each.limit, 1) for each in partitions}, missed.paid_at, WithMargins(limits))
+        _refund(attempt)
         sent = monotonic()
-        reserve = partial(store.reserve_starts, {job.id: partitions}, WithMargins(limits))
+        reserve = partial(extended(store).reserve_starts, {job.id: partitions}, WithMargins(limits))
         reserved = reserve(costs={job.id: costs}) if costs else reserve()
     except StoreError as error:
         log.warning("job %s (%s) has missed its start time, and cannot get another: %s", job.id, job.task, message_of(error))
@@ -131,6 +133,29 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     reservation = reservation_for(job, reserved, offset, limits, missed)
     attempt.reserve(replace(reservation, slot_at=missed.slot_at, ready_at=missed.ready_at))
     return True
+
+
+def _refund(attempt: PacedAttempt) -> None:
+    """Give an unused start time back to the attempt's rates, if the store can."""
+    reservation = attempt.reservation
+    assert reservation is not None
+    store, limits = _store_and_limits(attempt)
+    if implements(store, "adjust_costs") and not reservation.is_used:
+        costs = _costs_paid(attempt, limits)
+        attempt.note_paid({name: 0 for name, _ in reservation.rates})  # first, so that a lost reply refunds nothing twice
+        refunds = {Partition(name, key): -costs.get(name, 1) for name, key in reservation.rates}
+        extended(store).adjust_costs(refunds, reservation.paid_at, WithMargins(limits))
+
+
+def _store_and_limits(attempt: PacedAttempt) -> tuple[Store, LimitRegistry]:
+    app = cast(App, attempt.task.client.app)
+    assert app._limit_registry is not None
+    return app.store, app._limit_registry
+
+
+def _costs_paid(attempt: PacedAttempt, limits: LimitRegistry) -> dict[str, int]:
+    job = attempt.job
+    return {**(limits.costs(job.id, job.task, job.args) or {}), **(attempt.units.paid or {})}
 
 
 async def _sleep(seconds: float, *, blocking: bool) -> None:

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 from rota._utils.clock import monotonic
 from rota.execution.attempt import MISSED, MISSED_REASON, Attempt
 from rota.model import Released
-from rota.rules.limits.admission import RETRY_HORIZON
+from rota.rules.limits.admission import HORIZON, RETRY_HORIZON
 from rota.rules.limits.partitions import Partition
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -40,6 +40,7 @@ class MissedStarts:
         """Reserve new start times for jobs that missed theirs. Those without a time or a free slot are released.
 
         So is a job whose start is recorded: it would fail if the worker died while it waited.
+        So is a job that is about to expire: it would probably waste another start time.
         """
         outcomes = self._completer.buffered(worker)
         missed = [attempt for attempt, _ in outcomes if attempt.stop == MISSED and not _was_prepared(attempt)]
@@ -48,7 +49,7 @@ class MissedStarts:
         self._completer.substitute(worker, missed, _MISSED)
         for attempt in missed:
             attempt.reset()  # also keeps a release that was already sent from being retried
-        missed = [attempt for attempt in missed if not attempt.start_sent]
+        missed = [attempt for attempt in missed if not (attempt.start_sent or attempt.expires_within(HORIZON))]
         missed.sort(key=lambda attempt: claim_order(attempt.job))
         wanted = {}
         for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]:
