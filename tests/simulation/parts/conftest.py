@@ -17,9 +17,11 @@ from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import Attempt
 from rota.model import SUCCEEDED, ClaimRequest, Completion, Released, WorkerRow
+from rota.tasks.limits.registry import LimitRegistry
 from rota.worker import primitives
 from rota.worker.dispatch.completer import Completer
 from rota.worker.dispatch.fetcher import Fetcher, PendingRequest
+from rota.worker.dispatch.limits.requests import LimitRequests
 from rota.worker.dispatch.poller import Poller
 from rota.worker.dispatch.promoter import Promoter
 from rota.worker.dispatch.queue_set import QueueSet
@@ -55,6 +57,9 @@ class Parts:
         queues, promoter = QueueSet(self.link, app.now, monotonic, ["default"], []), Promoter(self.link, app.now, monotonic, 1)
         self.poller = Poller(self.link, self.registration, monotonic, queues, promoter, 1, app._limit_registry is not None)
         self.fetcher = Fetcher(app, self.slots, self.registration, self.poller, self.shutdown, self.hooks, self.requests)
+        limits = app._limit_registry or LimitRegistry()
+        used = (self.slots, self.registration, self.poller, self.shutdown, self.fetcher, self.requests)
+        self.limit_requests = LimitRequests(limits, *used)
         self.completer = Completer(app, self.link, self.hooks, None)
         self.transactional = TransactionalCompletions(app, self.link, self.completer)
 

@@ -26,22 +26,26 @@ def test_pending_claims_count_against_the_slots(parts):
     worker = parts(slots=5)
     worker.hold()
     worker.pending_claim(3)
-    assert (worker.fetcher.free_slots(), worker.fetcher.spare_slots(0), worker.fetcher.claim_size()) == (1, 1, 1)
+    assert (worker.fetcher.free_slots(), worker.limit_requests.spare_slots(0), worker.fetcher.claim_size()) == (1, 1, 1)
 
 
 def test_a_slot_is_spare_once_its_job_has_ended_unless_another_waits_for_it(parts):
     worker = parts()
     first, second = worker.hold(2)
     worker.slots.end(first, SUCCEEDED)
-    assert worker.fetcher.spare_slots(1) == 0
+    assert worker.limit_requests.spare_slots(1) == 0
     worker.slots.end(worker.slots.next(), SUCCEEDED)
-    assert (second in worker.slots.in_flight, worker.fetcher.spare_slots(1), worker.fetcher.spare_slots(0)) == (False, 1, 0)
+    assert (second in worker.slots.in_flight, worker.limit_requests.spare_slots(1), worker.limit_requests.spare_slots(0)) == (
+        False,
+        1,
+        0,
+    )
 
 
 @pytest.mark.parametrize(("ended", "size"), [(1, 1), (3, 2)])
 def test_a_handover_takes_no_more_jobs_than_freed_permits_or_slots(parts, ended, size):
     worker = parts(slots=2)
-    request = worker.fetcher.handover_request(worker.id, TERMS, ended)
+    request = worker.limit_requests.handover(worker.id, TERMS, ended)
     assert (request.limit, request.skip_paused) == (size, True)
 
 
@@ -59,7 +63,7 @@ def test_nothing_is_claimed_that_the_worker_must_not_start(parts, obstacle):
             worker.hold()
         case "hook backlog":
             worker.hooks.backlogged = True
-    assert (worker.fetcher.claim_request(id, finishing=True), worker.fetcher.handover_request(id, TERMS, 1)) == (None, None)
+    assert (worker.fetcher.claim_request(id, finishing=True), worker.limit_requests.handover(id, TERMS, 1)) == (None, None)
     assert worker.fetcher.should_claim() == (obstacle == "new id")
 
 
@@ -70,14 +74,14 @@ def test_there_is_no_handover_where_it_would_pick_the_wrong_job(parts, obstacle)
         worker.poller.turns.saw_key()
     else:
         worker.app.pause_task("task")
-    assert worker.fetcher.handover_request(worker.id, TERMS, 1) is None
+    assert worker.limit_requests.handover(worker.id, TERMS, 1) is None
 
 
-@pytest.mark.parametrize("options", [{}, {"concurrency": 1}], ids=["plain", "limited"])
-def test_a_notification_triggers_a_claim_only_without_limits(parts, options):
-    worker = parts(**options)
+def test_a_notification_triggers_a_claim_once_the_worker_is_idle(parts):
+    worker = parts()
+    assert worker.fetcher.request_on_notify() is None
     worker.fetcher.observe_claim(worker.fetcher.claim_request(worker.id, finishing=False), [], 0)
-    assert (worker.fetcher.request_on_notify() is None) == bool(options)
+    assert worker.fetcher.request_on_notify() is not None
 
 
 @pytest.mark.parametrize(("limit", "held", "size"), [(100, 0, 7), (100, 1, 0), (1, 0, 0)])
@@ -111,7 +115,7 @@ def test_after_a_release_no_job_of_a_pending_claim_overtakes_the_released_ones(p
     assert (released, outcome.keeps_position) == (waiting, True)
     worker.slots.end(running, SUCCEEDED)
     worker.slots.next()
-    assert (worker.fetcher.claim_size(), worker.fetcher.handover_request(worker.id, TERMS, 1)) == (0, None)
+    assert (worker.fetcher.claim_size(), worker.limit_requests.handover(worker.id, TERMS, 1)) == (0, None)
     [(rejected, outcome)] = worker.fetcher.begin([behind.job], worker.id, {})
     assert (rejected.job, type(outcome), outcome.keeps_position, worker.started) == (behind.job, Released, True, [])
     worker.requests.clear()

@@ -12,9 +12,9 @@ from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Re
 from rota.stores.base.channel import ChannelFeatures
 from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limits.claims import LimitClaims
+from rota.worker.dispatch.limits.expectation import Expected
 from rota.worker.dispatch.limits.pacer import Pacer
 from rota.worker.dispatch.limits.prefetch import PrefetchCheck
-from rota.worker.dispatch.poller import Expected
 
 PERMIT = (("concurrency of task", ""),)
 CHANNEL = SimpleNamespace(hands_over=True)
@@ -28,9 +28,9 @@ class Claims(LimitClaims):
             self.sent.append((outcomes, request))
             worker.completer.mark_sent(id)
 
-        used = (worker.link, worker.slots, worker.fetcher, worker.poller, worker.completer)
+        used = (worker.link, worker.slots, worker.fetcher, worker.limit_requests, worker.poller, worker.completer)
         super().__init__(worker.app, worker.app._limit_registry, *used, send=send, accept=lambda: None)
-        self.hands_over = ChannelFeatures.of(channel).hands_over
+        worker.limit_requests.features = ChannelFeatures.of(channel)
 
 
 def with_permit(worker):
@@ -77,6 +77,12 @@ def test_a_handover_is_asked_only_of_a_channel_that_has_it(parts, channel):
     assert (request is not None, worker.called("admit")) == (channel is CHANNEL, [])
 
 
+def test_a_notification_triggers_no_claim_on_a_channel_that_would_ignore_limits(parts):
+    worker = parts(concurrency=1)
+    worker.fetcher.observe_claim(worker.fetcher.claim_request(worker.id, finishing=False), [], 0)
+    assert (worker.poller.asleep, Claims(worker).request_on_notify()) == (True, None)
+
+
 def test_a_stream_of_outcomes_postpones_every_other_claim(parts):
     worker = parts(slots=2, concurrency=1)
     claims, admits = Claims(worker), []
@@ -103,7 +109,7 @@ def test_a_worker_that_may_claim_no_more_gives_the_kept_slot_to_a_waiting_job(pa
     claims.exchange(CHANNEL, worker.id)
     worker.sleep(0.01)
     [paced], [prefetched] = worker.started, worker.hold()
-    worker.poller.expected, worker.hooks.backlogged = Expected.HELD_JOB, True
+    worker.poller.expectation.next, worker.hooks.backlogged = Expected.HELD_JOB, True
     claims.exchange(CHANNEL, worker.id)
     worker.slots.end(paced, SUCCEEDED)
     assert worker.slots.next() is None

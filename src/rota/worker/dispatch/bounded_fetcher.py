@@ -9,7 +9,7 @@ from itertools import count
 from msgspec.structs import replace
 
 from rota.execution.attempt import Attempt
-from rota.model import AdmissionResult, Claimed, ClaimRequest, Handover, Permits, Released
+from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Released
 from rota.rules.options import MAX_INT32
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import EndedAttempt
@@ -58,17 +58,10 @@ class BoundedFetcher(Fetcher):
 
     def claim_request(self, worker: str, finishing: bool) -> ClaimRequest | None:
         self._look_at_unseen()
-        return self._narrow(super().claim_request(worker, finishing), self._skipped)
-
-    def handover_request(self, worker: str, terms: Handover, ended: int) -> ClaimRequest | None:
-        request = self._narrow(super().handover_request(worker, terms, ended))
-        return request if request is None or request.queues else None
+        return self.narrow(super().claim_request(worker, finishing), self._skipped)
 
     def request_on_notify(self) -> ClaimRequest | None:
-        return self._narrow(super().request_on_notify())
-
-    def idle_request(self) -> ClaimRequest | None:
-        return self._narrow(super().idle_request())
+        return self.narrow(super().request_on_notify())
 
     def should_claim(self) -> bool:
         self._look_at_unseen()
@@ -122,7 +115,7 @@ class BoundedFetcher(Fetcher):
         super().observe_admission(self._widen(request), found)
         self._choose_skipped(request)
 
-    def _narrow(self, request: ClaimRequest | None, skip: Collection[str] = ()) -> ClaimRequest | None:
+    def narrow(self, request: ClaimRequest | None, skip: Collection[str] = ()) -> ClaimRequest | None:
         """Return the request without the full queues, and no larger than the others allow.
 
         The queues in `skip` are left out too if they would make it smaller.

@@ -23,6 +23,9 @@ class Claims(Protocol):
     def handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
         """Start the jobs that a request on the channel has claimed."""
 
+    def request_on_notify(self) -> ClaimRequest | None:
+        """Return the claim that the channel may send as soon as the store notifies this idle worker."""
+
 
 class PlainClaims:
     """Claims in the same round trip that writes the outcomes."""
@@ -41,3 +44,6 @@ class PlainClaims:
     def handle_reply(self, sent: PendingRequest, result: FinishResult) -> None:
         for rejected in self._fetcher.begin(result.claimed, sent.worker, {}):
             self._completer.add(rejected)
+
+    def request_on_notify(self) -> ClaimRequest | None:
+        return self._fetcher.request_on_notify()

@@ -15,8 +15,8 @@ from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.limits.registry import LimitRegistry, WithMargins
 from rota.worker.dispatch.completer import Completer
-from rota.worker.dispatch.fetcher import Fetcher
 from rota.worker.dispatch.limits.pacer import Pacer
+from rota.worker.dispatch.limits.requests import LimitRequests
 from rota.worker.slots import Slots, claim_order
 
 _MISSED = Released(MISSED_REASON, keeps_position=True)
@@ -26,13 +26,13 @@ class MissedStarts:
     """Used only by the dispatcher thread."""
 
     def __init__(
-        self, limits: LimitRegistry, store: Store, slots: Slots, fetcher: Fetcher, completer: Completer, pacer: Pacer
+        self, limits: LimitRegistry, store: Store, slots: Slots, requests: LimitRequests, completer: Completer, pacer: Pacer
     ) -> None:
         self._limits = limits
         self._enforced = WithMargins(limits)
         self._store = store
         self._slots = slots
-        self._fetcher = fetcher
+        self._requests = requests
         self._completer = completer
         self._pacer = pacer
 
@@ -52,7 +52,7 @@ class MissedStarts:
         missed = [attempt for attempt in missed if not (attempt.start_sent or attempt.expires_within(HORIZON))]
         missed.sort(key=lambda attempt: claim_order(attempt.job))
         wanted = {}
-        for attempt in missed[: self._fetcher.spare_slots(len(missed)) * self._slots.deferred_per_slot]:
+        for attempt in missed[: self._requests.spare_slots(len(missed)) * self._slots.deferred_per_slot]:
             if (reservation := attempt.reservation) is not None:
                 kept = reservation.paid(RETRY_HORIZON)
                 attempt.reserve(replace(reservation, kept=kept))
