@@ -31,7 +31,7 @@ PLUGINS := --disable-plugin-autoload -p xdist -p timeout -p rota.testing.pytest_
 PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest $(PLUGINS) --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
-.PHONY: help docs reference setup demo dashboard guestbook test test-slow test-full new-user celery-suite mutate static lock bench bench-all clean
+.PHONY: help docs reference setup demo dashboard guestbook test test-slow test-full new-user celery-suite mutate scores static lock bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -65,6 +65,9 @@ celery-suite: $(WITH_SLOW) ## run Celery's integration suite on Rota and on Valk
 
 mutate: $(WITH_TEST) ## plant bugs in a copy of src/ and list those that the cheap tests miss; see `make mutate ARGS=--help`
 	@PYTHONPATH=tests $(BIN)/python -m mutation $(ARGS)
+
+scores: $(WITH_TEST) ## record the scores of the simulation's random deployments, and list those that fell (about a minute)
+	@PYTHONPATH=tests $(BIN)/python -m simulation.deployments
 
 static: $(WITH_STATIC) ## check format, types and layers
 	$(BIN)/ruff check .
