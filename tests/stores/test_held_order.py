@@ -2,22 +2,15 @@
 
 from __future__ import annotations
 
-from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
-
-import psycopg
 import pytest
 
 from rota import Limit
 from rota._utils.clock import SECOND
 from rota.model import ClaimRequest, Rotation
-from rota.stores import open_store
 from rota.stores.base import Store
 from rota.testing.contract.helpers import NOW, ids, put
 from rota.testing.contract.limits.helpers import job, join_worker, mail
 from rota.testing.limit_cases import DeclaredLimits
-from support.postgres_servers import PostgresServer
-from support.workers import eventually
 
 SLOW = mail(rate="5/s")
 
@@ -52,19 +45,6 @@ def test_new_jobs_use_the_rate_that_a_recheck_of_one_job_at_a_time_would_waste(s
     store.admit(ClaimRequest(worker, ("default",), 8, 8), limits, NOW)
     [new] = put(store, job(fair="a"), now=NOW + 1)
     assert reserve(store, worker, limits, 1000, rotation=Rotation(by_key=True)) == [held.id, new.id]
-
-
-def test_a_new_job_takes_a_due_start_that_a_locked_partition_would_waste(postgres_server: PostgresServer) -> None:
-    with postgres_server.database(tables=True) as url, closing(open_store(url)) as store, ThreadPoolExecutor(1) as pool:
-        worker = join_worker(store)
-        put(store, job(), job())
-        reserve(store, worker, SLOW, 0)
-        [new] = put(store, job(), now=NOW + 1)
-        with psycopg.connect(url) as other:  # another worker's claim, which keeps this one from rechecking the partition
-            other.execute("select from rota_rooms for update")
-            claimed = pool.submit(reserve, store, worker, SLOW, 160)  # 40 ms early: within LEAD, but before LAST_CALL
-            eventually(lambda: other.execute("select 1 from pg_locks where not granted").fetchall())
-        assert claimed.result() == [new.id]
 
 
 def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:

@@ -12,7 +12,6 @@ from hypothesis import strategies as st
 
 from rota._utils.clock import SECOND, Micros
 from rota.rules.limits.admission import (
-    LAST_CALL,
     MIN_POLL_INTERVAL,
     Admission,
     Admitted,
@@ -411,6 +410,6 @@ def test_new_jobs_take_the_start_times_of_held_jobs_only_once_those_are_about_to
 
     def admitted(ms_until_start: int) -> list[str]:
         usage = Usage(started_at=NOW + ms_until_start * 1000 - rate.interval, recheck_at=NOW - 1)
-        return admit(jobs, {"partner": rate}, {partition: usage}, NOW, slots=8, starts=8, overtake_within=LAST_CALL).admitted
+        return admit(jobs, {"partner": rate}, {partition: usage}, NOW, slots=8, starts=8, may_overtake=True).admitted
 
     assert (admitted(40), admitted(10)) == ([], ["a", "b", "c"])

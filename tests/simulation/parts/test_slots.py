@@ -150,6 +150,16 @@ def test_a_kept_slot_goes_to_an_earlier_plain_job_but_not_to_a_later_one(parts):
     assert worker.started == [later]
 
 
+def test_a_slot_is_kept_for_a_deferred_job_only_from_the_given_time_on(parts):
+    worker = parts()
+    paced, first, second = worker.claim(3)
+    worker.slots.defer([paced], keep_from=[monotonic() + 0.05])
+    assert worker.slots.add([first, second]) == [first]
+    worker.sleep(0.06)
+    worker.slots.end(first, SUCCEEDED)
+    assert worker.slots.next() is None
+
+
 def test_a_successor_is_sorted_in_claim_order_among_the_waiting_jobs(parts):
     worker = parts()
     ended, earlier, successor, later = worker.claim(4)

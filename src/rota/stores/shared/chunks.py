@@ -31,7 +31,7 @@ MAX_CHARACTERS = 8 * 1024 * 1024
 def first_batch(slots: int, starts: int, held_per_job: int) -> int:
     """Return how many candidates a claim examines first. Each candidate costs a lock and a call of its key functions.
 
-    The arguments are the fields of `ClaimRequest`. The claim expects to hold `held_per_job` jobs for each job that it takes.
+    The arguments are the fields of `ClaimRequest`. For each slot, the claim expects to hold or prefetch `held_per_job` jobs.
 
     >>> first_batch(5, starts=0, held_per_job=0), first_batch(5, starts=0, held_per_job=9)
     (5, 50)

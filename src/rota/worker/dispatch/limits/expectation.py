@@ -25,7 +25,7 @@ class Expectation:
 
     def limit_opened(self, in_backlog: bool) -> None:
         """A rate or a cooldown admits a job again. An idle worker has a free slot for it, so only a busy one must keep one."""
-        if self.next is Expected.PLAIN_JOBS and in_backlog:
+        if in_backlog:
             self.next = Expected.HELD_JOB
 
     def plain_claim_refused(self, has_opened: bool) -> None:
@@ -44,8 +44,10 @@ class Expectation:
 
     def admitted(self, admission: AdmissionResult, limited_tasks: Container[str]) -> None:
         """`Store.admit` has returned. `limited_tasks` are the tasks whose jobs a claim of plain jobs cannot return."""
-        met_limit = admission.held or admission.reserved or admission.next_in == 0
-        if self.next is Expected.HELD_JOB and (admission.next_in or not admission.claimed):
+        met_limit = admission.held or admission.reserved
+        if admission.next_in == 0:
+            self.next = Expected.HELD_JOB  # a partition is due for a recheck
+        elif self.next is Expected.HELD_JOB and (admission.next_in or not admission.claimed):
             self.next = Expected.PLAIN_JOBS  # the limit is full again
         elif met_limit or any(job.fair is not None or job.task in limited_tasks for job in admission.claimed):
             self.next = Expected.LIMITED_JOBS
