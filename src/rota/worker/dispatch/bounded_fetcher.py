@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import Counter
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from itertools import count
 
 from msgspec.structs import replace
@@ -77,7 +77,7 @@ class BoundedFetcher(Fetcher):
         return max(1, min(super().max_starts(request), self._largest(request.queues, self._free_by_queue())))
 
     def begin(
-        self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits], is_handover: bool = False
+        self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits], sample: Sequence[Claimed] | None = None
     ) -> list[EndedAttempt]:
         """Also release what exceeds a bound: a store may deliver a job while a claim is under way."""
         if not claimed:
@@ -94,7 +94,7 @@ class BoundedFetcher(Fetcher):
                 free[job.queue] -= 1
         if surplus:
             self._poller.rescan()
-        return super().begin(fitting, worker, permits, is_handover) + surplus
+        return super().begin(fitting, worker, permits, sample) + surplus
 
     def attempts(self, claimed: list[Claimed], worker: str, permits: Mapping[str, Permits]) -> list[Attempt]:
         attempts = super().attempts(claimed, worker, permits)
