@@ -27,6 +27,15 @@ def test_the_last_returned_connection_is_borrowed_first() -> None:
     assert [stock.acquire("a")[0] for _ in range(2)] == ["other", "one"]
 
 
+def test_only_connections_that_have_been_idle_for_long_are_taken(monkeypatch: pytest.MonkeyPatch) -> None:
+    stock = full(most=2)
+    for now, connection in ((0, "of the burst"), (60, "in steady use")):
+        monkeypatch.setattr(stocks, "monotonic", lambda now=now: now)
+        assert stock.release(connection, "a", 0)
+    assert (stock.take_unused(61), stock.take_unused(60)) == ([], ["of the burst"])
+    assert [stock.acquire("a")[0] for _ in range(2)] == ["in steady use", None]
+
+
 def test_a_waiter_gets_the_returned_connection() -> None:
     stock = full()
     with ThreadPoolExecutor(1) as threads:

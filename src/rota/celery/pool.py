@@ -205,7 +205,7 @@ def _close_unused_connections() -> None:
     """Otherwise a worker would hold connections for each of its processes, and a server has room for only some hundreds."""
     pause = threading.Event()  # a task may patch `time.sleep`
     while not pause.wait(_UNUSED_FOR):
-        close_unused()
+        close_unused(_UNUSED_FOR)
 
 
 def _set_up_logging(celery: Any, options: _Options) -> None:

@@ -25,6 +25,7 @@ from rota.model import HeartbeatResult, Report
 from rota.rules.workers.leases import retry_interval
 from rota.stores.base import Store
 from rota.stores.fallback import extended
+from rota.stores.shared.lifecycle import close_unused
 from rota.stores.shared.url import scheme_of
 from rota.tasks import events
 from rota.tasks.app_protocol import App
@@ -164,6 +165,7 @@ class Heartbeat:
     def _step(self) -> None:
         self._liveness.beat()
         self._waiting.check()
+        close_unused()
         self.stepped_at = now = monotonic()
         while self._dead:
             self._rescuer.expire(self._dead[0])

@@ -43,6 +43,7 @@ from rota.model import Claimed, Link, Succeeded
 from rota.model.control import Halt, JobControl
 from rota.rules.logs import LogMode
 from rota.rules.settings import StrictSteps
+from rota.stores.shared.lifecycle import close_unused
 from rota.tasks.resources.runtime import Runtime
 from rota.tasks.task import Task
 
@@ -269,7 +270,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once
     send = _Sender(pipe).send
     forwarder = Forwarder(lambda job, data: send("log", job, data))
-    threading.Thread(target=_send_stacks, args=(send,), name="rota-stacks", daemon=True).start()
+    threading.Thread(target=_watch, args=(send,), name="rota-stacks", daemon=True).start()
     for source in preload:
         with suppress(BaseException):  # the task's first job loads it again, and reports the error
             load_task(source)
@@ -319,13 +320,15 @@ def relay(payload: object) -> bool:
     return True
 
 
-def _send_stacks(send: SendMessage) -> None:
+def _watch(send: SendMessage) -> None:
+    """Send the running job's stack at intervals, and close the connections that jobs have left unused."""
     pause = threading.Event()  # a task may patch `time.sleep`
     with suppress(OSError):  # the worker is gone
         while not pause.wait(_STACK_INTERVAL):
             if (attempt := _running) is not None and (stack := stack_of(attempt.job.id, attempt.thread_or_task)) is not None:
                 send("stack", attempt.job.id, stack)
             attempt = None
+            close_unused()
 
 
 def _stop_executors() -> None:

@@ -152,8 +152,8 @@ class PostgresDatabase:
         scripts = [(name, self._queries.qualify(_portable(text))) for name, text in script(self.kind)]
         return [create_schema, *scripts]
 
-    def close_unused(self) -> None:
-        self._pool.close_unused()
+    def close_unused(self, seconds: float) -> None:
+        self._pool.close_unused(seconds)
 
     def key_values(self) -> KeyValues:
         self.open()

@@ -142,8 +142,8 @@ class Pool:
 
     close_idle = close  # the method that `at_exit` calls
 
-    def close_unused(self) -> None:
-        for pipeline in self._connections.take_unused():
+    def close_unused(self, seconds: float) -> None:
+        for pipeline in self._connections.take_unused(seconds):
             pipeline.close()
 
     def translate_error(self, error: psycopg.Error) -> StoreError:

@@ -113,8 +113,8 @@ class Connections:
 
     close_idle = close
 
-    def close_unused(self) -> None:
-        for connection in self._pool.take_unused():
+    def close_unused(self, seconds: float) -> None:
+        for connection in self._pool.take_unused(seconds):
             connection.close()
 
     def translate_error(self, error: redis.RedisError) -> StoreError:

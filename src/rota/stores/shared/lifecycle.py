@@ -101,7 +101,7 @@ class Closable(Protocol):
 class _ClosesUnused(Protocol):
     """A `Closable` with connections to a server, which are worth closing when they are not used."""
 
-    def close_unused(self) -> None: ...
+    def close_unused(self, seconds: float) -> None: ...
 
 
 _registered: WeakSet[Closable] = WeakSet()
@@ -112,14 +112,14 @@ def at_exit(resource: Closable) -> None:
     _registered.add(resource)
 
 
-def close_unused() -> None:
-    """Close this process's server connections that have been idle since the last call."""
+def close_unused(seconds: float = 90.0) -> None:
+    """Close this process's server connections that have been idle for this long. By default, a use each minute keeps one."""
     # Iterating over a `WeakSet` fails if another thread adds to it. Its inner set of references can be copied atomically.
     references = vars(_registered)["data"].copy()
     for reference in references:
         resource = reference()
         if isinstance(resource, _ClosesUnused):
-            resource.close_unused()
+            resource.close_unused(seconds)
 
 
 @atexit.register

@@ -10,6 +10,7 @@ import threading
 from collections.abc import Sequence
 from typing import Generic, TypeVar
 
+from rota._utils.clock import monotonic
 from rota.errors import StoreUnavailable
 
 K = TypeVar("K")
@@ -43,9 +44,8 @@ class ConnectionPool(Generic[K, W]):
     def _start(self) -> None:
         self._lock = threading.Lock()
         self._available = threading.Condition(self._lock)
-        self._idle: dict[K, list[W]] = {kind: [] for kind in self._kinds}
-        self._unused: set[int] = set()
-        """The `id()` of each connection that has been idle since the last `take_unused`."""
+        self._idle: dict[K, list[tuple[W, float]]] = {kind: [] for kind in self._kinds}
+        """The idle connections, each with the time of its release, the latest last."""
         self._open = 0
         """The number of connections that are idle, in use or about to be opened."""
         self._waiting = 0
@@ -66,14 +66,14 @@ class ConnectionPool(Generic[K, W]):
         self._after_fork()
         with self._lock:
             if idle := self._idle[kind]:
-                return idle.pop(), kind, self._generation
+                return idle.pop()[0], kind, self._generation
             if self._open >= self._max_size:
                 self._wait()
             if not self._idle[kind] and self._open < self._max_size:
                 self._open += 1
                 return None, kind, self._generation
             found = kind if self._idle[kind] else next(each for each in self._kinds if self._idle[each])
-            return self._idle[found].pop(), found, self._generation
+            return self._idle[found].pop()[0], found, self._generation
 
     def fallback(self) -> tuple[W, K] | None:
         """Free the slot of a connection that failed to open, and return an idle connection of any kind instead, or `None`."""
@@ -81,7 +81,7 @@ class ConnectionPool(Generic[K, W]):
             self._open -= 1
             for kind, idle in self._idle.items():
                 if idle:
-                    return idle.pop(), kind
+                    return idle.pop()[0], kind
             self._notify_waiter()
         return None
 
@@ -93,8 +93,7 @@ class ConnectionPool(Generic[K, W]):
         with self._lock:
             if generation != self._generation:
                 return False
-            self._idle[kind].append(connection)
-            self._unused.discard(id(connection))
+            self._idle[kind].append((connection, monotonic()))
             self._notify_waiter()
             return True
 
@@ -109,19 +108,20 @@ class ConnectionPool(Generic[K, W]):
         self._after_fork()
         with self._lock:
             self._generation += 1
-            idle = [connection for connections in self._idle.values() for connection in connections]
+            idle = [connection for connections in self._idle.values() for connection, _ in connections]
             self._idle = {kind: [] for kind in self._kinds}
             self._open -= len(idle)
             self._available.notify_all()
             return idle
 
-    def take_unused(self) -> list[W]:
-        """Remove and return the connections that have been idle since the last call, for the caller to close."""
+    def take_unused(self, seconds: float) -> list[W]:
+        """Remove and return the connections that have been idle for this long, for the caller to close."""
         self._after_fork()
         with self._lock:
-            unused = [each for idle in self._idle.values() for each in idle if id(each) in self._unused]
-            self._idle = {kind: [each for each in idle if id(each) not in self._unused] for kind, idle in self._idle.items()}
-            self._unused = {id(each) for idle in self._idle.values() for each in idle}
+            unused = []
+            for idle in self._idle.values():
+                while idle and monotonic() - idle[0][1] >= seconds:
+                    unused.append(idle.pop(0)[0])
             self._open -= len(unused)
             return unused
 

@@ -229,9 +229,9 @@ class SqlStore(
     def attempts(self, id: str) -> list[AttemptRow]:
         return [rows.attempt(row) for row in self._database.read("attempts", {"ids": [id]})]
 
-    def close_unused(self) -> None:
-        """Close each connection to the database server that has been idle since the last call."""
-        getattr(self._database, "close_unused", lambda: None)()
+    def close_unused(self, seconds: float) -> None:
+        """Close each connection to the database server that has been idle for this long."""
+        getattr(self._database, "close_unused", lambda _: None)(seconds)
 
     def key_values(self) -> KeyValues:
         if self._key_values is None:
