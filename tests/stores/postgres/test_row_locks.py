@@ -12,6 +12,7 @@ import psycopg
 import pytest
 from psycopg.sql import SQL, Identifier
 
+from rota._utils.clock import SECOND
 from rota.model import ClaimRequest, Completion, Handover, HistoryRow, Report, Rotation, State, Succeeded, Transition
 from rota.testing.contract.batches import _item, _take
 from rota.testing.contract.channel_helpers import next_result, open_channel
@@ -343,3 +344,25 @@ def test_stale_outcomes_do_not_wait_for_the_current_claim(store, rival, own_work
     stale = worker if own_worker else join(store)
     rival.run("select from rota_jobs for update")
     assert not rival.does_not_delay(store.finish, stale, ends).counted
+
+
+@pytest.mark.parametrize("rotation", [None, Rotation(True)], ids=["oldest first", "in turns"])
+def test_a_held_job_that_a_release_passed_over_starts_soon_after_its_lock_has_gone(store, rival, rotation):
+    worker = join_worker(store)
+    _, held = put(store, job(), job())
+    [first] = admit_all(store, worker, ONE)
+    succeed(store, worker, first)
+    rival.run("update rota_jobs set priority = 0 where id = %s", [held.id])
+    assert _admit(store, worker, ("default",), ONE, rotation=rotation) == []
+    rival.run("rollback")
+    assert ids(admit_all(store, worker, ONE, NOW + SECOND)) == [held.id]
+
+
+def test_a_release_for_a_paused_queue_is_not_repeated_sooner(store):
+    worker = join_worker(store)
+    *_, last = put(store, job(), job(), job())
+    [first] = admit_all(store, worker, ONE)
+    succeed(store, worker, first)
+    for now in (NOW, NOW + 30 * SECOND):
+        store.admit(ClaimRequest(worker, (), 1, 1), ONE, now)
+    assert row(store, last.id).state is State.HELD

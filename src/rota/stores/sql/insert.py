@@ -21,6 +21,7 @@ from rota.stores.sql.database import Run, run_steps
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.keys import lasting
 from rota.stores.sql.keys.debounce import follow_predecessor_steps, replace_steps
+from rota.stores.sql.keys.locks import wait_for_lock
 
 
 def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
@@ -168,15 +169,16 @@ def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[
 
     `job` is the last of `calls` consecutive calls with that key.
     """
+    is_contended = False
     while True:
-        holder = yield from replace_steps(job, calls, now, callers=lock)
+        holder = yield from replace_steps(job, calls, now, callers=lock, is_contended=is_contended)
         if holder is not None:
             return Inserted(holder, existed=True)
         [inserted] = yield from add_steps([job], now)
-        # If the job existed, a concurrent call took the key first. The next pass of the loop overwrites that call's job.
         if not inserted.existed:
             yield from follow_predecessor_steps(job, now, callers=lock)
             return inserted
+        is_contended = True  # another transaction has taken the key or locked its job, which the next pass overwrites
 
 
 def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
@@ -217,9 +219,11 @@ def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: b
         if job.id in results:
             continue
         holders = []
-        if job.key is not None:
-            query = "lock_holder" if lock and job.key_waiting else "holder"
-            holders = yield query, {"task": job.task, "key": job.key}
+        key = {"task": job.task, "key": job.key}
+        if job.key is not None and lock and job.key_waiting:
+            holders = (yield "try_lock_holder", key) or (yield from wait_for_lock("lock_holder", key))
+        elif job.key is not None:
+            holders = yield "holder", key
         if holders:
             results[job.id] = Inserted(holders[0][0], existed=True)
         else:

@@ -213,6 +213,18 @@ release savepoint rota_mark
 -- Roll back to the savepoint.
 rollback to savepoint rota_mark
 
+-- name: mark_lock
+-- Like `mark`, around one query that locks a job. After an error in that query, `back_to_mark` must still find its own savepoint.
+savepoint rota_lock
+
+-- name: keep_lock
+-- Release that savepoint.
+release savepoint rota_lock
+
+-- name: undo_lock
+-- Roll back to that savepoint.
+rollback to savepoint rota_lock
+
 -- name: maintenance_due
 -- Five flags:
 --

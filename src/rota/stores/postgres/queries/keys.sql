@@ -30,6 +30,17 @@ exists (
 -- worker would have to wait in order to finish the job. The notification is sent even if no worker is idle: a worker that is
 -- busy now may skip the locked job, and be idle by the commit.
 with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share)
+{waiting_or_running_holder}
+
+-- name: try_lock_holder
+-- Like `lock_holder`, but find nothing if it would have to wait for the lock.
+with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share skip locked)
+{waiting_or_running_holder}
+
+-- fragment: waiting_or_running_holder
 select id, case when :notifies then pg_notify(:channel, '')::text else '' end from waiting
 union all
 select id, '' from rota_jobs where key = :key and task = :task and worker is not null
+
+-- fragment: is_debounced_and_unlocked
+id = any(array(select id from rota_jobs where {is_debounced} for no key update skip locked))

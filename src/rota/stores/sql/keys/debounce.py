@@ -9,17 +9,24 @@ from rota.model import NewJob
 from rota.rules.keys.debounce import debounced_due
 from rota.stores.base.dialect import Steps
 from rota.stores.sql.batches.items import start_calls
+from rota.stores.sql.keys.locks import wait_for_lock
 from rota.stores.sql.rows import as_json
 
 
-def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Steps[str | None]:
-    """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key is free now.
+def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool, is_contended: bool) -> Steps[str | None]:
+    """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key seems free now.
 
     `job` stands for `calls` enqueue calls, and is the last of them. `callers` is true if the queries run in the caller's own
-    transaction.
+    transaction. There, a job that another transaction has locked is found only with `is_contended`.
     """
     key = {"task": job.task, "key": job.key}
-    found = yield "lock_debounced", key | {"job_id": job.id, "now": now}
+    params = key | {"job_id": job.id, "now": now}
+    if not callers:
+        found = yield "lock_debounced", params
+    elif is_contended:
+        found = yield from wait_for_lock("lock_debounced", params)
+    else:
+        found = yield "try_lock_debounced", params
     if not found:
         return None
     # If a limit has held the job and then requeued it, `held_limit` and `held_key` name that limit's partition.

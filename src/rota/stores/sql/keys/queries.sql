@@ -17,9 +17,19 @@
 -- The columns are: the id; whether the job counts as running; its creation time; its own due time; the limit and the key of the
 -- partition that held and then requeued it, if any; its context, if it leads a full batch; and the current time. A job that may
 -- have steps counts as running, because its steps belong to its present arguments.
-update rota_jobs
-set key_waiting = true
-where key = :key and task = :task and (select true from rota_jobs where id = :job_id) is null
+update rota_jobs set key_waiting = true where {is_debounced} {returning_debounced}
+
+-- name: try_lock_debounced
+-- Like `lock_debounced`, but find nothing if another transaction has locked the job.
+update rota_jobs set key_waiting = true where {is_debounced_and_unlocked} {returning_debounced}
+
+-- fragment: is_debounced
+key = :key and task = :task and (select true from rota_jobs where id = :job_id) is null
+
+-- fragment: is_debounced_and_unlocked
+{is_debounced}
+
+-- fragment: returning_debounced
 returning id || '',
           worker is not null or (claim > 0 and waits is not null),
           created_at + 0,

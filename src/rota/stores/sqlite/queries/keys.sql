@@ -23,6 +23,10 @@ exists (
 -- The same as `holder`. No lock is needed: the preceding insert took the write lock, so no job is claimed until the commit.
 select id || '' from rota_jobs where key = :key and task = :task
 
+-- name: try_lock_holder
+-- The same as `lock_holder`.
+select id || '' from rota_jobs where key = :key and task = :task
+
 -- name: holder
 -- The unfinished job of a task that has this unique key. The id is an expression, so that column converters on the caller's
 -- connection do not apply to it.

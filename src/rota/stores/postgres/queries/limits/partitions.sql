@@ -125,6 +125,7 @@ where id in :ids
 -- name: update_partitions
 -- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. A partition that holds no jobs gets
 -- no recheck. If an entry has no `started_at`, the stored `started_at` and `used` are kept.
+-- Returns each partition, and whether it holds jobs.
 insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
 select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
        case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint
@@ -136,9 +137,10 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
     look_at = excluded.look_at,
     used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
     wanted = excluded.wanted
+returning name, key, look_at is not null
 
 -- name: release_held
--- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue and task.
+-- Requeue the first `many` held jobs per queue of these partitions, [name, key], and return each job's queue, task and partition.
 -- The tasks in `skip` are passed over. If `worker` is not null, so are those that this worker does not know.
 -- A job that another transaction has locked with `lock_holder` is requeued too, but does not count towards `many`. That job can
 -- be claimed only after the other transaction has ended.
@@ -146,7 +148,7 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
 update rota_jobs
 set state = 'queued'
 where id = any(array({released}))
-returning queue, task
+returning queue, task, held_limit, held_key
 
 -- name: recheck_partitions
 -- Mark each of these partitions, [name, key], for a recheck if it holds jobs, and wake idle workers. `on conflict` locks the
