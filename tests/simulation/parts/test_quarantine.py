@@ -44,19 +44,23 @@ def heartbeat(worker):
         worker.sleep(0.5)
 
 
+def with_slots(worker):
+    return worker.slots.snapshot()[0] - worker.slots._deferred
+
+
 def running(worker):
-    return sorted(each.job.id for each in worker.slots.snapshot()[0])
+    return sorted(each.job.id for each in with_slots(worker))
 
 
 def end(worker, *ids, then=0.1):
-    for attempt in [each for each in worker.slots.snapshot()[0] if each.job.id in ids]:
+    for attempt in [each for each in with_slots(worker) if each.job.id in ids]:
         if worker.slots.end(attempt, SUCCEEDED):
             worker.slots.next()
     worker.sleep(then)
 
 
 def survive(worker, then):
-    for attempt in worker.slots.snapshot()[0]:
+    for attempt in with_slots(worker):
         attempt.start_clock()
         attempt.stop_clock()
     end(worker, *running(worker), then=then)
