@@ -8,16 +8,19 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator
 from contextlib import closing
+from itertools import islice
 
 import pytest
 
 from rota._utils.ids import new_id
-from rota.model import ClaimRequest, Completion, NewJob, State, Succeeded, WorkerRow
+from rota.model import ClaimRequest, Completion, Filter, NewJob, State, Succeeded, WorkerRow
 from rota.stores import open_store
 from rota.stores.postgres.database import PostgresDatabase
 from rota.stores.postgres.jit import SIMPLE_QUERIES
 from rota.stores.postgres.session import Session
+from rota.stores.previews import previews
 from rota.stores.sql.store import SqlStore
+from rota.testing.contract.helpers import join
 from support.postgres_servers import PostgresServer
 from support.query_plans import HOT_ON_POSTGRES
 from support.workers import eventually
@@ -181,6 +184,48 @@ def test_pruning_reads_only_its_batch_although_the_table_was_never_analyzed(plan
         [(rows_read,)] = eventually(lambda: run(f"{counts} and n_tup_del > 0"))
         store.close()
     assert rows_read < 4_000  # the batch is read three times: to select it, to keep its outcomes and to delete it
+
+
+@pytest.mark.parametrize(
+    ("listing", "analyzed"), [("find", True), ("previews", False), ("finished", False), ("scan", True), ("scan_oldest", False)]
+)
+def test_the_pages_of_a_listing_read_each_job_about_twice(
+    planner: PostgresServer, listing: str, analyzed: bool, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.stores.sql.search.scans._FIRST_STEP", 100)
+    which = Filter() if listing == "finished" else Filter((State.QUEUED,), "q", "t")
+    with planner.schema() as url, closing(open_store(url)) as store:
+        assert isinstance(store, SqlStore)
+        database = database_of(store)
+        table = database._queries.table("rota_history" if listing == "finished" else "rota_jobs")
+
+        def run(statement: str) -> list[tuple[object, ...]]:
+            with database._pool.session(database._queries) as session:
+                cursor = session.driver().execute(statement)
+                return cursor.fetchall() if cursor.description else []
+
+        def page(before: str | None) -> list[str]:
+            if listing.startswith("scan"):
+                return [id for id, _ in islice(store.scan_from(which, before, oldest_first=listing == "scan_oldest"), 100)]
+            return [row.id for row in (previews(store) if listing == "previews" else store).find(which, 100, before)]
+
+        store.open()
+        run(f"alter table {table} set (autovacuum_enabled = false)")
+        store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(2_000))
+        if listing == "finished":
+            worker = join(store)
+            claimed = store.claim(ClaimRequest(worker, ("q",), 2_000))
+            store.finish(worker, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None)
+        if analyzed:
+            run(f"analyze {table}")
+        ids = page(None)
+        while more := page(ids[-1]):
+            ids += more
+        assert len(ids) == 2_000
+        store.close()  # a backend reports its counts when it exits
+        counts = f"select seq_tup_read + idx_tup_fetch from pg_stat_user_tables where relid = '{table}'::regclass"
+        [(rows_read,)] = eventually(lambda: run(f"{counts} and seq_tup_read + idx_tup_fetch >= 2000"))
+    assert rows_read < 5_000  # the first page may read the whole table
 
 
 def test_monitoring_reads_no_row_of_an_idle_job(empty: Session) -> None:

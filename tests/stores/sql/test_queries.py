@@ -57,6 +57,7 @@ ONLY_POSTGRES = {
     "candidates_chosen",
     "candidates_skipping",
     "claim_skipping",
+    "prefer_indexes",
     "little_memory",
     "spill",
     "lock_wait_limit",

@@ -75,8 +75,15 @@ def test_failed_jobs_are_found_newest_first_along_their_own_index(database: sqli
     bound = dict.fromkeys(("before", "queue", "task", "key", "worker")) | {"limit": 50}
     [statement] = query_statements()["find_failed"]
     assert [row[3] for row in database.execute(f"explain query plan {statement}", bound)] == [
-        "SCAN rota_history USING INDEX rota_history_failed"
+        "SEARCH rota_history USING INDEX rota_history_failed (id<?)"
     ]
+
+
+def test_a_page_of_jobs_begins_where_the_previous_page_ended(database: sqlite3.Connection) -> None:
+    for query in ("find", "scan", "scan_oldest", "scan_scheduled", "scan_owned", "dump_ids"):
+        [statement] = query_statements()[query]
+        steps = [row[3] for row in database.execute(f"explain query plan {statement}", defaultdict(lambda: "[]"))]
+        assert not [step for step in steps if step.startswith(("SCAN rota_", "SCAN j "))], "\n".join([query, *steps])
 
 
 def test_a_skipped_backlog_is_indexed_by_task_for_as_long_as_it_lasts(tmp_path) -> None:

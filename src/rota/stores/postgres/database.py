@@ -65,6 +65,14 @@ _CUSTOM_PLAN_READS = frozenset(
 )
 """Reads whose best plan depends on their parameters and on the size of the tables."""
 
+_PAGED_READS = ("find", "find_preview", "find_failed", "find_failed_preview")
+"""Reads whose pages after the first must continue along an index, from the id `before`.
+
+If the planner expects few matches, it reads the whole table and sorts them. That is the quickest way to a few running jobs, so
+a first page may do it. But the planner often expects few of a backlog too, and would do it for every page. These pages also
+need a custom plan, because a generic one cannot seek to an optional `before`.
+"""
+
 _RESCUE_LOCK_TIMEOUT = "500ms"
 """How long the rescue of orphaned jobs waits for a lock."""
 
@@ -174,6 +182,9 @@ class PostgresDatabase:
 
     def read(self, query: str, params: Params) -> list[Row]:
         self.open()
+        if query in _PAGED_READS and params["before"]:
+            with self._pool.session(self._queries, "custom") as session:
+                return session.send([("prefer_indexes", params), (query, params)])[1]
         self._ranges.update_for([(query, params)])
         with self._pool.session(self._queries, "custom" if query in _CUSTOM_PLAN_READS else "generic") as session:
             return session.send(self._ranges.adapt([(query, params)]))[0]

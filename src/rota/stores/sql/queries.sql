@@ -153,8 +153,12 @@ select {attempt_columns} from rota_attempts where job in :ids order by claim
 select {attempt_columns}, (select count(*) from rota_attempts where job in :ids)
 from rota_attempts where job in :ids order by claim desc limit :limit
 
+-- fragment: is_past_cursor
+-- Whether a job comes after the id `:before`, at which the previous page ended, if there was one.
+(:before is null or id < :before)
+
 -- fragment: job_filter
-(:before is null or id < :before) and {matches_queue_and_task}
+{is_past_cursor} and {matches_queue_and_task}
 and (:worker is null or worker = :worker)
 
 -- name: lock_unfinished

@@ -22,6 +22,12 @@ from rota_jobs
 where '' || state = 'scheduled'
 group by queue, task
 
+-- name: prefer_indexes
+-- Make this transaction read jobs along an index, however few rows the planner expects. Sorting stays allowed if `:states`
+-- leaves out a final state, because the jobs of a rare state are best read from `rota_history_finished` and sorted.
+select set_config('enable_seqscan', 'off', true), set_config('enable_bitmapscan', 'off', true),
+       set_config('enable_sort', (not :states @> '{succeeded,failed,cancelled}')::text, true)
+
 -- name: permit_holders
 -- Up to `:limit` running jobs that hold a permit of the partition `:key` of the limit `:name`.
 with recorded as materialized (

@@ -8,6 +8,10 @@ where p.name = :name and p.key = :key and j.id = permit.key and j.claim = permit
 order by j.id
 limit :limit
 
+-- fragment: is_past_cursor
+-- SQLite cannot seek to a bound inside an `or`, and would read all earlier pages again. Every id sorts before 'g'.
+id < coalesce(:before, 'g')
+
 -- fragment: has_pattern
 -- The operator that matches a text against a search pattern.
 glob
