@@ -190,7 +190,7 @@ def test_own_confines_every_route_to_the_users_jobs(app, quote):
         for path in ("cancel", "retry", "signals/paid", "messages/item"):
             assert acme.client.post(f"/v1/jobs/{id}/{path}").status_code == 404
         assert acme.post(after=id).status_code == 422
-    for path in ("/v1/queues", "/v1/health"):
+    for path in ("/v1/queues", "/v1/health", f"{location}/explanation"):
         assert acme.client.get(path).status_code == 403
     assert acme.client.post(f"{location}/retry?followers=true").status_code == 403
     app.drain()
@@ -269,7 +269,7 @@ def test_an_owners_items_share_a_call_with_nobody_elses(app, own, calls):
     assert shown == [{str(calls[0])}, {str(calls[-1])}]
 
 
-@pytest.mark.parametrize("path", ["/v1/queues", "/v1/health"])
+@pytest.mark.parametrize("path", ["/v1/queues", "/v1/health", "/v1/jobs/01a2e089-731c-7015-97e5-18853cf5185d/explanation"])
 def test_a_grant_for_all_tasks_still_needs_monitor(app, path):
     actions = [each for each in ACTIONS if each != "monitor"]
     assert Caller(app, tasks=None, actions=actions).client.get(path).status_code == 403

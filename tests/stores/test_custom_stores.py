@@ -20,6 +20,7 @@ from rota.stores import Store, open_store
 from rota.stores.base import ExtendedStore, Feature, supports
 from rota.stores.fallback import extended
 from rota.stores.lazy import LazyStore
+from rota.stores.partitions import holding_partitions
 from support.workers import eventually, working
 
 REQUIRED = frozenset(name for name in dir(Store) if not name.startswith("_")) | {"url"}
@@ -181,3 +182,11 @@ def test_a_lasting_key_is_refused_by_name(make_app: MakeApp) -> None:
     with pytest.raises(NotSupported, match="does not support `key_until`"):
         app.named("charge").using(key="k", key_until="forever").enqueue()
     assert (list(app.jobs()), app.lasting_keys()) == ([], [])
+
+
+def test_a_store_that_can_only_list_all_partitions_explains_a_held_job(make_app: MakeApp) -> None:
+    app = make_app(Feature.LIMITS, Feature.LIMIT_STATUS)
+    *_, last = app.task(lambda: None, name="call", rate="1/m").enqueue_many([()] * 3)
+    app.drain()
+    assert (last.explain().room.held, last.explain().ahead) == (2, None)
+    assert [row.held for row in holding_partitions(app.store)] == [2]

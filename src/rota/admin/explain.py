@@ -22,17 +22,19 @@ from rota.errors import ArgumentsError
 from rota.model import Count, Filter, JobRow, PauseRow, State, WorkerRow
 from rota.model.batches import group_in
 from rota.rules.explain import Explanation, explain
+from rota.rules.explain.lines import Line, count_ahead, line_of
 from rota.rules.explain.occupancy import Occupancy, Stall, TaskTraits, able_workers, occupancy
 from rota.rules.limits.status import LimitStatus
 from rota.rules.versions import is_newer
 from rota.stores.base import Store
-from rota.stores.fallback import extended
+from rota.stores.fallback import extended, implements
+from rota.stores.partitions import find_partitions
 from rota.stores.previews import previews, whole_call
 from rota.stores.tenant_view import is_confined
 from rota.tasks.limits.registry import LimitRegistry
 
 _MAX_SCANNED = 1_000
-"""The most jobs of one queue or task that an explanation scans."""
+"""The most jobs of one queue, task or partition that an explanation scans."""
 _PASSED_OVER_AFTER: Micros = 10 * SECOND
 """How long a job must have waited despite a free slot before other queues are named as the cause."""
 
@@ -55,6 +57,9 @@ def explanation(
     holders = [] if partition is None or not partition.running else _holders(store, registry, job, partition)
     ahead = _position(store, job) if job.state is State.QUEUED and sees_all else None
     pauses = [] if job.state is State.RUNNING else store.pauses()
+    line = None
+    if job.state is State.HELD and partition is not None and sees_all:
+        line = _line(store, registry, job, partition, pauses, current)
     task_pause = task_pauses(pauses, current).get(job.task)
     pause = queue_pause(job.queue, pauses, current) or task_pause
     locked = job.key is not None and job.state is not State.RUNNING and bool(extended(store).locked_jobs(job.id))
@@ -86,6 +91,7 @@ def explanation(
         blamed=blamed,
         alone=alone,
         call=call,
+        line=line,
     )
 
 
@@ -122,7 +128,7 @@ def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRo
     if registry is not None and registry.reads_arguments(job.task):
         job = whole_call(store, job)
     if job.state is State.HELD:
-        wanted = [job.held_by]
+        wanted = [] if job.held_by is None else [job.held_by]
     elif registry is not None:
         wanted = [*_partitions_of(registry, job)]
     else:
@@ -132,8 +138,9 @@ def _blocking_partition(store: Store, registry: LimitRegistry | None, job: JobRo
     costs = None
     with suppress(ArgumentsError):  # a job without a valid cost waits for no units
         costs = None if registry is None else registry.units(job.task, job.args)
-    known = {(partition.name, partition.key): partition for partition in list_limits(store, registry, now, costs)}
-    found = [known[each] for each in wanted if each is not None and each in known]
+    statuses = list_limits(store, registry, now, costs, stored=find_partitions(store, wanted))
+    known = {(partition.name, partition.key): partition for partition in statuses}
+    found = [known[each] for each in wanted if each in known]
     return next((partition for partition in found if partition.full or job.state is State.HELD), None)
 
 
@@ -166,6 +173,22 @@ def _position(store: Store, job: JobRow) -> int | None:
     queued = store.find(Filter((State.QUEUED,), queue=job.queue), _MAX_SCANNED)
     if len(queued) == _MAX_SCANNED:
         return None
-    # Within one priority, fairness keys take turns. So the jobs with this priority and another fairness key are not counted.
-    rivals = (other for other in queued if other.fair == job.fair or other.priority != job.priority)
-    return sum((-other.priority, other.due, other.id) < (-job.priority, job.due, job.id) for other in rivals)
+    return count_ahead(job, queued)
+
+
+def _line(
+    store: Store, registry: LimitRegistry | None, job: JobRow, partition: LimitStatus, pauses: Sequence[PauseRow], now: Micros
+) -> Line | None:
+    """Return a held job's place among the jobs of its partition, if the store can list them."""
+    if not implements(store, "held_jobs"):
+        return None
+    ids = extended(store).held_jobs(partition.name, partition.key, _MAX_SCANNED)
+    if job.id in ids:
+        ids = ids[: ids.index(job.id)]
+    elif len(ids) < _MAX_SCANNED:
+        return None  # it has just been requeued
+    jobs = [*store.get(ids), job]
+    paused_tasks = task_pauses(pauses, now)
+    is_paused = any(each.task in paused_tasks or queue_pause(each.queue, pauses, now) for each in jobs)
+    is_steady = not is_paused and registry is not None and all(registry.has_only_rate(each.task) for each in jobs)
+    return line_of(jobs, partition, now, is_cut=len(ids) == _MAX_SCANNED, is_steady=is_steady)

@@ -15,6 +15,7 @@ from rota.model import State
 from rota.rules.limits.forecasts import time_to_admit
 from rota.rules.limits.status import LimitStatus
 from rota.stores.base import Feature, supports
+from rota.stores.partitions import find_partitions, holding_partitions
 
 WINDOW = 300
 """The seconds of history on which rates and forecasts are based."""
@@ -83,7 +84,10 @@ class Forecaster:
     @cached_property
     def _fullest_partitions(self) -> dict[str, LimitStatus]:
         fullest: dict[str, LimitStatus] = {}
-        for partition in list_limits(self._page.store, self._page.app._limit_registry, self._page.now):
+        store, registry = self._page.store, self._page.app._limit_registry
+        keyless = set() if registry is None else {(name, "") for name in registry.declared()}
+        stored = holding_partitions(store) + find_partitions(store, keyless)  # a key that holds no job delays none
+        for partition in list_limits(store, registry, self._page.now, stored=stored):
             fullest.setdefault(partition.name, partition)
         return fullest
 

@@ -98,6 +98,13 @@ async def health(context: Context) -> Response:
     return respond(problems_record(await context.app.acheck(query.max_wait, jobs=query.jobs)))
 
 
+async def explanation(context: Context) -> Response:
+    context.require("monitor")
+    context.require_all_jobs("explain a job, which counts and names other jobs")
+    found = await (await context.job("read")).aexplain()
+    return respond({"sentences": context.redactor.sentences(found), "ahead": found.ahead})
+
+
 async def cancel(context: Context) -> Response:
     row = (await context.job("cancel")).row
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.CANCEL), row)

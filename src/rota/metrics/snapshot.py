@@ -22,6 +22,7 @@ from rota.model.queries import UnfinishedCount
 from rota.rules.schedules.runs import overdue
 from rota.stores.base import Feature, supports
 from rota.stores.fallback import extended
+from rota.stores.partitions import holding_partitions
 from rota.stores.shared.resumes import resume_times
 
 _MAX_DUE = 1_000
@@ -103,6 +104,6 @@ def _held_by_limit(app: Rota) -> Counter[str] | None:
     if not supports(app.store, Feature.LIMIT_STATUS):
         return None
     held = Counter(dict.fromkeys(() if app._limit_registry is None else app._limit_registry.declared(), 0))
-    for partition in app.store.rooms():
+    for partition in holding_partitions(app.store):
         held[partition.name] += partition.held
     return held

@@ -491,7 +491,7 @@ class Job(Generic[R_co]):
         """Explain why the job is waiting, where it runs, or how it ended. Print the result or read its fields.
 
         It reports when the job is due, which jobs it waits for, which limit holds it and which jobs fill that limit, whether
-        any live worker serves its queue and knows its task, and how many queued jobs are ahead of it. During or after a
+        any live worker serves its queue and knows its task, and how many jobs are ahead of it. During or after a
         transfer to another store, it reports the transfer first and omits the workers. Raises `JobNotFound`.
         """
         return self._client.explain(self.id)

@@ -39,6 +39,7 @@ def list_limits(
     costs: Mapping[str, int] | None = None,
     *,
     idle: int | None = 0,
+    stored: list[LimitRow] | None = None,
 ) -> list[LimitStatus]:
     """Return every stored partition and every declared or overridden limit, ordered by name, the fullest partition first.
 
@@ -46,10 +47,12 @@ def list_limits(
 
     An idle key has a size of its own but no stored partition. `idle` is the number of stored key sizes that are searched for
     idle keys to list. So the default lists no idle key, and `idle=None` lists them all.
+
+    `stored` replaces the stored partitions, for a caller that needs only some of them.
     """
     declared: Mapping[str, Declared] = {} if registry is None else registry.declared()
     overrides = store.overrides()
-    partitions = store.rooms()
+    partitions = store.rooms() if stored is None else stored
     size_by_key = extended(store).find_key_sizes([(row.name, row.key) for row in partitions if row.key])
     # Add an empty partition for each idle key. A key has several spellings if it is a number: `7` and `"7"` share one size.
     for each in islice(chain.from_iterable(key_sizes.pages(store)), idle):

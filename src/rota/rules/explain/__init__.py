@@ -14,6 +14,7 @@ from rota._utils.formats import plural
 from rota.model import JobRow, PauseRow, State, TransferLock, WorkerRow
 from rota.model.batches import group_in
 from rota.model.calls import Call
+from rota.rules.explain.lines import Line, line_sentence
 from rota.rules.explain.occupancy import (
     Occupancy,
     Stall,
@@ -62,9 +63,10 @@ class Explanation(Struct, frozen=True):
     holders: list[str] = []
     """The ids of the jobs running in that partition, as far as this app can identify them."""
     ahead: int | None = None
-    """The number of queued jobs ahead of it in its queue, except those of other fairness keys at its priority.
+    """The number of jobs ahead of it, except those of other fairness keys at its priority.
 
-    `None` if it is not queued, or if there are too many to count.
+    For a queued job these are the queued jobs of its queue, and for a held job the held jobs of its partition. `None` in other
+    states, for a tenant, if 1,000 jobs or more are queued in its queue, or if as many are held ahead of it.
     """
     pause: PauseRow | None = None
     """The pause of its queue or task, if the job is waiting."""
@@ -100,6 +102,7 @@ def explain(
     alone: bool = False,
     call: Call | None = None,
     cause: str | None = None,
+    line: Line | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
@@ -109,14 +112,17 @@ def explain(
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
     and `alone` that its running attempt may need a worker to itself. `cause` is the job whose end led to its cancellation.
+    `line` is a held job's place in `room`.
     """
+    if line is not None and not line.is_cut:
+        ahead = line.ahead
     if seal is None:
         is_capped = load is not None and len(load.capped) == len(load.workers)
         is_stuck = locked or is_capped or _all_stalled(job, now, workers, stalls)
         text = [
             *_dependencies(job, wait),
             _batch(job, items),
-            *_sentences(job, now, workers, room, holders, ahead, pause, is_stuck),
+            *_sentences(job, now, workers, room, holders, ahead, line, pause, is_stuck),
             "" if cause is None else f"To run it after that job, use rota jobs retry {cause} --followers.",
             *([] if load is None else occupancy_sentences(load, now)),
             _call(job, call),
@@ -167,6 +173,7 @@ def _sentences(
     limit: LimitStatus | None,
     holders: Sequence[str],
     ahead: int | None,
+    line: Line | None,
     pause: PauseRow | None,
     stuck: bool,
 ) -> list[str]:
@@ -176,7 +183,7 @@ def _sentences(
             return [_due(job, now), _last_attempt(job), paused, _unserved(job, now, workers)]
         case State.QUEUED:
             unserved = _unserved(job, now, workers)
-            full = _limit_sentences(job, now, limit, holders) if limit is not None and limit.full else []
+            full = _limit_sentences(job, now, limit, holders, is_next=True) if limit is not None and limit.full else []
             return [
                 _waiting(job, now),
                 _last_attempt(job),
@@ -186,7 +193,10 @@ def _sentences(
             ]
         case State.HELD:
             awaits_only_resume = pause is not None and limit is not None and limit.size is not None and not limit.full
-            held = [] if awaits_only_resume else _limit_sentences(job, now, limit, holders)
+            is_next = line.is_first if line is not None else limit is not None and limit.held <= 1
+            held = [] if awaits_only_resume else _limit_sentences(job, now, limit, holders, is_next)
+            if line is not None and limit is not None and limit.held > 1:
+                held.append(line_sentence(line, limit))
             return [_waiting(job, now), paused, *held, _last_attempt(job), _unserved(job, now, workers)]
         case State.RUNNING:
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
@@ -355,7 +365,8 @@ def _unserved(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     return ""
 
 
-def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holders: Sequence[str]) -> list[str]:
+def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holders: Sequence[str], is_next: bool) -> list[str]:
+    """Describe the partition. Its next opening is news only for the job that `is_next`."""
     if limit is None:
         return ["A limit holds it."]
     name = f"Limit {limit.name!r}" + (f" is full for key {limit.key}" if limit.key else " is full")
@@ -374,7 +385,8 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
     if limit.size is None:
         return [f"{was_full}. Its size is unknown without the task's code.", others]
     if not limit.full:
-        return [f"{was_full}, but has capacity now: the next worker to poll queues it.", others]
+        who = "it" if is_next else "the first of its held jobs"
+        return [f"{was_full}, but has capacity now: the next worker to poll queues {who}.", others]
     if limit.left is not None:
         quota = (
             f"{limit.left:,} of {limit.burst:,} units are left" if limit.left >= 0 else f"it is {-limit.left:,} units in debt"
@@ -382,7 +394,8 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         state = f"{name} {until}" if until else f"{name}, as it is saving up for a job that costs more"
         return [f"{state}: {quota}, and it refills at {limit.size}.", others]
     if until:
-        return [f"{name} {until}: starts under {limit.size} are evenly spaced.", others]
+        state = f"{name} {until}" if is_next else name
+        return [f"{state}: starts under {limit.size} are evenly spaced.", others]
     return [f"{name}: {limit.running} of {limit.size} running{_list_holders(holders)}.", others]
 
 

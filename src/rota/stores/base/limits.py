@@ -130,6 +130,14 @@ class LimitOperations(Protocol):
         """Return up to `limit` key sizes that follow `after`. They are ordered by (limit name, key), comparing code points."""
         ...
 
+    def find_rooms(self, partitions: Sequence[tuple[str, str]]) -> list[LimitRow]:
+        """Like `rooms`, for only these partitions and in any order. A partition is given as (limit name, key)."""
+        ...
+
+    def holding_partitions(self) -> list[tuple[str, str]]:
+        """Return the limit name and key of each partition that holds jobs. Some may have stopped holding them."""
+        ...
+
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         """Return the ids of up to `limit` running jobs that hold a permit of this partition, in ascending order."""
         ...

@@ -223,6 +223,14 @@ class LimitRegistry:
         limit = self._declared.get(name)
         return limit is not None and isinstance(limit.size, Rate) and limit.size.is_bucket
 
+    def has_only_rate(self, task: str) -> bool:
+        """Return whether a task's only limit is a rate, under which each of its jobs takes one start."""
+        limited = self._tasks.get(task)
+        if limited is None or len(limited.task.limits) > 1 or limited.task.batching is not None:
+            return False
+        size = self._declared[limited.task.limits[0].name].size
+        return isinstance(size, Rate) and not size.has_costs
+
     def tasks_of(self, name: str) -> list[str]:
         """Return the names of the tasks that have this limit."""
         return [task for task, limited in self._tasks.items() if any(limit.name == name for limit in limited.task.limits)]

@@ -18,6 +18,7 @@ from rota.app import Rota
 from rota.cli.loader.options import current_time
 from rota.model import JobRow, State, Throughput, Unfinished, WorkerRow
 from rota.rules.limits.status import LimitStatus
+from rota.stores.partitions import holding_partitions
 from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 
@@ -76,6 +77,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
     throughput = store.flow(int(window * SECOND), app.now())
     known = {task.options.queue for task in app.tasks.values()}
     in_flight = _in_flight(unfinished)
+    limits = list_limits(app.store, app._limit_registry, app.now(), stored=holding_partitions(app.store))
     return Snapshot(
         store=store.url,
         now=now,
@@ -90,7 +92,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         in_flight=in_flight,
         load=running_jobs(store).slots(in_flight) if in_flight else {},
         limits=sorted(
-            (limit for limit in list_limits(app.store, app._limit_registry, app.now()) if limit.held),
+            (limit for limit in limits if limit.held),
             key=lambda limit: (-limit.held, limit.name, limit.key),
         ),
         failures=previews(store).latest(State.FAILED, _FAILURES),

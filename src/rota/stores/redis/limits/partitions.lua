@@ -1,11 +1,12 @@
 -- flags: read-only
--- List the partitions after `after`, ordered by name and key: [now, after, limit]. Returns each as [partition, running, held,
--- started, keep, closed, used, wanted], where a partition is its limit's name, NUL and its key.
+-- List the partitions after `after`, ordered by name and key: [now, after, limit, only]. Returns each as [partition, running,
+-- held, started, keep, closed, used, wanted], where a partition is its limit's name, NUL and its key. If `only` is given, the
+-- script lists those partitions instead.
 
-local after, limit = input[2], input[3]
+local after, limit, only = unpack(input, 2, 4)
 local from = after and '(' .. after or '-'
 local reply = {}
-for _, partition in ipairs(call('ZRANGEBYLEX', PARTITIONS, from, '+', 'LIMIT', 0, limit)) do
+for _, partition in ipairs(only or call('ZRANGEBYLEX', PARTITIONS, from, '+', 'LIMIT', 0, limit)) do
   local fields = {partition}
   local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'keep', 'closed', 'used', 'wanted')
   for at, text in ipairs(found) do

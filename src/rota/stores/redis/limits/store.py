@@ -29,6 +29,7 @@ from rota.stores.shared import transfer_lock
 _PartitionRow = tuple[str, int | None, int | None, Micros | None, Micros | None, Micros | None, float | None, int | None]
 """[partition, running, held, started at, keep until, closed until, used, wanted]. A partition is a name, NUL and a key."""
 _partitions = msgpack.Decoder(list[_PartitionRow]).decode
+_pairs = msgpack.Decoder(list[tuple[str, str]]).decode
 _texts = msgpack.Decoder(list[str | bool]).decode
 _changed = msgpack.Decoder(int | None).decode
 
@@ -95,12 +96,16 @@ class RedisLimits(RedisFeature):
 
     def rooms(self) -> list[LimitRow]:
         """Reads in pages: each row is consistent, but the list is not a snapshot."""
+        return [_limit_row(each) for each in _scan(self._ready(), None)]
+
+    def find_rooms(self, partitions: Sequence[tuple[str, str]]) -> list[LimitRow]:
         client = self._ready()
-        rows: list[LimitRow] = []
-        for partition, running, held, started_at, _, closed_until, used, wanted in _scan(client, None):
-            name, _, key = partition.partition("\0")
-            rows.append(LimitRow(name, key, running or 0, held or 0, started_at, closed_until, used, wanted))
-        return rows
+        batches = batched(f"{name}\0{key}" for name, key in partitions)
+        found = (each for batch in batches for each in _partitions(client.run("partitions", None, 0, batch)))
+        return [_limit_row(each) for each in found if any(value is not None for value in each[1:])]
+
+    def holding_partitions(self) -> list[tuple[str, str]]:
+        return _pairs(self._ready().run("holding_partitions"))
 
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         client = self._ready()
@@ -166,6 +171,12 @@ def prune_partitions(client: Client, now: Micros | None) -> None:
     """Delete expired, unused partitions. A partition without timestamps is already deleted when its last job leaves."""
     while msgpack.decode(client.run("prune_partitions", MAX_PER_SCRIPT, now=now), type=int) == MAX_PER_SCRIPT:
         pass
+
+
+def _limit_row(row: _PartitionRow) -> LimitRow:
+    partition, running, held, started_at, _, closed_until, used, wanted = row
+    name, _, key = partition.partition("\0")
+    return LimitRow(name, key, running or 0, held or 0, started_at, closed_until, used, wanted)
 
 
 def _scan(client: Client, after: str | None) -> Iterator[_PartitionRow]:

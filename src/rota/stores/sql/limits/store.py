@@ -105,6 +105,12 @@ class SqlLimits(SqlFeature):
     def rooms(self) -> list[LimitRow]:
         return [LimitRow(*row) for row in self._database.read("partition_stats", {})]
 
+    def find_rooms(self, partitions: Sequence[tuple[str, str]]) -> list[LimitRow]:
+        return [LimitRow(*row) for row in self._database.read("find_partition_stats", {"partitions": rows.as_json(partitions)})]
+
+    def holding_partitions(self) -> list[tuple[str, str]]:
+        return [(name, key) for name, key in self._database.read("partitions_with_rechecks", {})]
+
     def permit_holders(self, name: str, key: str, limit: int) -> list[str]:
         return [id for (id,) in self._database.read("permit_holders", {"name": name, "key": key, "limit": limit})]
 

@@ -61,18 +61,22 @@ o.part ->> 1
 -- fragment: asked_partition.threshold
 (o.part ->> 2)::bigint
 
--- name: partition_usage
--- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
--- running jobs are counted, and the ids of permit rows without a running job are returned.
-select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
-       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
-from jsonb_array_elements(:partitions) as o (part)
+-- fragment: asked_partitions
+-- Each entry `o` of `:partitions`, with its row `r`.
+jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
     select name, key, started_at, closed_until, opens_at, look_at, used, wanted
     from rota_rooms
     where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
 ) as r
+
+-- name: partition_usage
+-- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
+-- running jobs are counted, and the ids of permit rows without a running job are returned.
+select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
+       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
+from {asked_partitions}
 -- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
 cross join lateral (
