@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 
-from cli.conftest import Call, environment, on_terminal, run
+from cli.conftest import SHOP, Call, environment, on_terminal, run
 from rota import Job, Limit, Retry, Rota
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
@@ -120,6 +120,12 @@ def test_limits_set_refuses_a_wrong_name_or_size_in_one_line(
     result = call.result("limits", "set", name, size, *coded)
     assert (result.exit_code, result.stderr.count("\n")) == (1, 1)
     assert said in result.stderr
+
+
+@pytest.mark.parametrize("code", [LIMITED, SHOP], ids=["other limits", "no limits"])
+def test_limits_set_says_how_to_limit_a_task_that_has_no_limit(call: Call, coded: list[str], tmp_path: Path, code: str) -> None:
+    (tmp_path / "limited.py").write_text(code)
+    assert "such as concurrency=1000, which you can lower" in call.result("limits", "set", "limited.greet", "5", *coded).output
 
 
 def test_a_held_job_shows_its_limit(limited: list[Job[Any]], coded: list[str], call: Call) -> None:

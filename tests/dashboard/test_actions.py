@@ -161,6 +161,10 @@ def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) ->
     assert "sequence" not in text(client.get(f"/jobs/change?action=retry&id={first.id}"))  # it keeps its place
 
 
+def test_the_dialog_of_a_concurrency_limit_suggests_no_rate(client: Client) -> None:
+    assert "Enter a number of concurrent jobs." in text(client.get("/limits"))
+
+
 def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
     client, form = client_of(shop.app), {"name": "api", "key": "acme"}

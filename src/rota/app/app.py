@@ -458,6 +458,9 @@ class Rota:
             self.tasks[task.name] = task
         self._announce(task, replaces=first is not None)
 
+    def _redactor(self) -> redaction.Redactor:
+        return redaction.Redactor(self.tasks)
+
     def _warn_of(self, task: Task[..., Any, Any]) -> None:
         if task._warning is not None and all(other._warning != task._warning for other in self.tasks.values()):
             log.warning("%s", task._warning)
@@ -900,7 +903,7 @@ class Rota:
                 wanted,
                 before=before,
                 now=self.now(),
-                redactor=redaction.Redactor(self.tasks),
+                redactor=self._redactor(),
                 oldest_first=oldest_first,
             )
             rows = list(islice(found, limit))

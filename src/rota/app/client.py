@@ -815,7 +815,7 @@ class Client:
                 'call current_job().continue_as_new(…), or enqueue every job of the loop with key_until="started"',
                 job.id,
                 job.task,
-                job.key,
+                self.app._redactor().unique_key(job.task, job.key),
             )
 
     def _insert(self, jobs: Iterable[NewJob], connection: object) -> list[Inserted]:

@@ -27,6 +27,7 @@ from rota.stores.fallback import extended
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.values import Redactor
 
+HOW_TO_DECLARE = "To limit a task that has none, declare a high one, such as concurrency=1000, which you can lower later"
 _MAX_JOBS = 1_000
 _read_stored = lru_cache(256)(read_size)
 """Many keys share a few sizes."""
@@ -119,7 +120,7 @@ def set_size(
                 raise ConfigError(f"limit {name!r} has no keys: omit the key, or declare the limit with `Limit(…, key=…)`")
         elif declared and not _is_stored(store, name):
             names = ", ".join(repr(each) for each in sorted(declared))
-            raise ConfigError(f"no limit is named {name!r}: the limits of this app are {names}")
+            raise ConfigError(f"no limit is named {name!r}: the limits of this app are {names}. {HOW_TO_DECLARE}")
     if key is None:
         store.set_limit(name, parsed, now)
     else:

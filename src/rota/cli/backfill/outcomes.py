@@ -26,7 +26,7 @@ from rota.files.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_o
 from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload
-from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
+from rota.tasks.redaction.values import REDACTED, masked_json
 
 _MIN_POLL, _MAX_POLL = 0.02, 1.0
 _EXPLAIN_AFTER = 10.0
@@ -56,7 +56,7 @@ def count_unsuccessful(counts: Counter[str]) -> int:
 class Outcomes:
     def __init__(self, app: Rota, source: Source, run: Run, as_json: bool) -> None:
         self._app, self._source, self._run, self._as_json = app, source, run, as_json
-        self._redactor = Redactor(app.tasks)
+        self._redactor = app._redactor()
         self._renamed = {fold(column): name for column, name in source.options.rename_column}
         self._read_with = needed_options(source.bound._task.signature, source.options.for_outcomes(), list(source.columns))
         self._bar = ProgressBar(source.bound._task.name, source.total)

@@ -50,7 +50,7 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
     rows = [
         {
             "task": each.task,
-            "key": each.key,
+            "key": app._redactor().unique_key(each.task, each.key) or "",
             "job": each.job,
             "status": states.get(each.job, "gone"),
             "until": iso_timestamp(each.expires_at) or "forever",
@@ -78,13 +78,14 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     released = app.release_key(task, key)
+    shown = app._redactor().unique_key(task, key)
     if released is not None:
-        audit(app, "release", f"released the key {key!r} of task {task!r}", ids=[released.job], jobs=0)
+        audit(app, "release", f"released the key {shown!r} of task {task!r}", ids=[released.job], jobs=0)
     row = holder_of(previews(app.store), task, app._client.stored_key(key) or key)
     holder = None if row is None else row.id
     if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
         write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})
         return
-    echo(f"{task} has no lasting key {key!r}" if released is None else f"released the key {key!r} of {task}")
+    echo(f"{task} has no lasting key {shown!r}" if released is None else f"released the key {shown!r} of {task}")
     if holder is not None:
         echo(f"job {holder} keeps the key until it finishes")

@@ -7,7 +7,7 @@ import click
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import change_key_size, list_limits
+from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits
 from rota.admin.records import limit_record
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -64,7 +64,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         echo("no limits")
         return
     now = current_time(app)
-    write_table(COLUMNS, [limit_cells(limit, now) for limit in statuses[:max_rows]])
+    write_table(COLUMNS, [limit_cells(limit, now, app._redactor()) for limit in statuses[:max_rows]])
     if screen_width() is None:
         return
     for record in setters.values():
@@ -132,7 +132,7 @@ def clear(ctx: click.Context, name: str, key: str | None) -> None:
 
 
 def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
-    done, warning = change_key_size(app.store, app._limit_registry, Redactor(app.tasks), name, size, key, app.now())
+    done, warning = change_key_size(app.store, app._limit_registry, app._redactor(), name, size, key, app.now())
     if done is not None:
         audit(app, "override", done)
     echo(done or f"key {key} of {name} has no size of its own")
@@ -140,7 +140,7 @@ def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
         echo(f"rota: {warning}", err=True)
 
 
-def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
+def limit_cells(limit: LimitStatus, now: Micros, redactor: Redactor) -> dict[str, Cell | str]:
     """Return the table cells of a limit or of one of its partitions."""
     override = (
         "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} (ignored: wrong kind of limit)"
@@ -149,7 +149,7 @@ def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
         override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else "(ignored: wrong kind of limit)")
     return {
         "limit": Cell(limit.name, bold=True),
-        "key": limit.key or "-",
+        "key": redactor.limit_key(limit.name, limit.key) or "-",
         "size": limit.size or "?",
         "set": override or "-",
         "running": str(limit.running),
@@ -180,4 +180,6 @@ def _limit_field(app: Rota, name: str, field: str) -> str | None:
 
 def _declared_note(app: Rota, name: str) -> str:
     declared = _limit_field(app, name, "declared")
-    return f"; the code declares {declared}" if declared else "; pass --app to see the declared size"
+    if declared:
+        return f"; the code declares {declared}"
+    return f"; this app has no such limit. {HOW_TO_DECLARE}" if app.tasks else "; pass --app to see the declared size"

@@ -30,6 +30,7 @@ from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.options import INHERITABLE
 from rota.rules.schedules.text import local_time, timing_text, timing_warning
+from rota.tasks.redaction.values import masked_json
 
 _COLUMNS = (
     name_column("task"),
@@ -326,7 +327,10 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
     if pause is not None:
         echo(f"paused by {pause.user} at {iso_timestamp(pause.at)}")
     if (job := schedule.job) is not None:
-        echo(f"arguments {job.args}, queue {job.queue}, priority {job.priority}" + (f", key {job.key}" if job.key else ""))
+        redactor = app._redactor()
+        arguments = masked_json(job.args, redactor.arguments(job))
+        unique = redactor.unique_key(job.task, job.key)
+        echo(f"arguments {arguments}, queue {job.queue}, priority {job.priority}" + (f", key {unique}" if unique else ""))
     if schedule.inherited:
         echo(f"follows its task in {', '.join(schedule.inherited)}")
     for at in schedule.upcoming:

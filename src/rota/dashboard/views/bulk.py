@@ -211,7 +211,7 @@ def _change_matching(page: Page, wanted: Change) -> Response:
     search, deadline = _narrowed(forms.search_of(filters), action), monotonic() + STEP_SECONDS
     find = partial(search_jobs, page.store, search, now=page.app.now(), redactor=page.site.redactor)
     with page.changing(wanted, continues=forms.integer(values, "recorded")) as bulk:
-        bulk.matching = describe_filters(filters)
+        bulk.matching = describe_filters(filters | {"key": page.site.redactor.unique_key(search.task, search.key)})
         bulk.seen, bulk.changed, bulk.followers, stranded = (
             forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "stranded")
         )

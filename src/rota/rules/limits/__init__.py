@@ -214,9 +214,14 @@ def _default_name(plain: str, key: Key | None, taken: Mapping[str, Declared]) ->
     return next(name for name in tries if name not in taken)
 
 
+def named_parameters(key: Key) -> list[str]:
+    """Return the arguments that a key function names, also beside `**rest`."""
+    return [parameter.name for parameter in _parameters(key) if parameter.kind in _NAMED]
+
+
 def _key_label(key: Key) -> str:
     """Describe a key function by the arguments that it names, or else by its own name."""
-    named = ", ".join(parameter.name for parameter in _parameters(key) if parameter.kind in _NAMED)
+    named = ", ".join(named_parameters(key))
     own = getattr(key, "__name__", "<")
     return named or ("key" if own.startswith("<") else own)
 

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 from rota._utils.signatures import read_signature
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
-from rota.rules.limits import Key, key_arguments
+from rota.rules.limits import Key, key_arguments, named_parameters
 from rota.rules.limits.partitions import Binder, argument_binder, fair_key, unique_key
 from rota.rules.options import check_name
 from rota.tasks.declaration.decorators import as_called
@@ -34,6 +34,8 @@ class _KeyFunction:
             signature = None
         self.arguments = key_arguments(f"the function of `{self._option}`", key, task, signature, self._option)
         """The names of the arguments that the function takes, or `None` for all."""
+        self.named = named_parameters(key)
+        """The arguments that the function names, also beside `**rest`."""
 
     @cached_property
     def _bind(self) -> Binder:

@@ -110,7 +110,7 @@ class Pace:
 class Delay:
     """Watches the oldest unfinished job, and reports when it holds up the results."""
 
-    def __init__(self, task: str) -> None:
+    def __init__(self, task: MappedTask) -> None:
         self._task = task
         self._position: int | None = None
         self._since = 0.0
@@ -128,7 +128,8 @@ class Delay:
         if (is_retry or is_first) and waited >= _EXPLAIN_AFTER and self._explained != (position, is_retry):
             self._explained = position, is_retry
             what = f"waits for item {position + 1} (job {job.id})" if is_retry else "has no result yet"
-            log.warning("%s.map %s. %s", self._task, what, " ".join(job.explain().sentences))
+            sentences = self._task.client.app._redactor().sentences(job.explain())
+            log.warning("%s.map %s. %s", self._task.name, what, " ".join(sentences))
 
 
 @dataclass
@@ -156,7 +157,7 @@ class Map:
         self._check()
         self._calls = RowCalls(task.name, task.signature, self.new_job, self.kwargs)
         self._seconds = math.inf if self.timeout is None else to_duration(self.timeout, "timeout") / SECOND
-        self._window, self._delay = Window(self.buffersize, self.ordered), Delay(task.name)
+        self._window, self._delay = Window(self.buffersize, self.ordered), Delay(task)
         self._bar = ProgressBar(task.name, self._items.total) if self.progress else None
         self._is_unused = True
 

@@ -19,9 +19,9 @@ from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.context_facts import METADATA
 from rota.rules.explain import Explanation
-from rota.rules.limits import Declared
+from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden
-from rota.tasks.declaration.keys import FairKey
+from rota.tasks.declaration.keys import FairKey, UniqueKey
 
 SECRET_WORDS = (
     *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
@@ -56,6 +56,8 @@ class DeclaredTask(Protocol):
     def limits(self) -> tuple[Declared, ...]: ...
     @property
     def fair(self) -> FairKey | None: ...
+    @property
+    def unique_key(self) -> UniqueKey | None: ...
 
 
 class Redactor:
@@ -86,7 +88,10 @@ class Redactor:
             row,
             args=masked_json(row.args, self.arguments(row)),
             context=row.context and masked_json(row.context, self.payload(row.context)),
+            key=self.unique_key(row.task, row.given_key),
+            debounce_key=None,  # it is part of `given_key`
             fair=row.fair and self.fair_key(row.fair),
+            held_by=row.held_by and (row.held_by[0], self.limit_key(*row.held_by)),
             result=row.result and masked_json(row.result, self.result(row)),
         )
 
@@ -154,21 +159,35 @@ class Redactor:
     def hides_keys(self, limit: str) -> bool:
         """Return whether a limit's partition keys are made from a secret argument."""
         declared = [each for task in self._tasks.values() for each in task.limits if each.name == limit]
-        # Without the task's code there is only the limit's name, which by default ends with its key's arguments.
-        names = [name for each in declared for name in each.key_arguments or ()] or [limit.partition(" by ")[2]]
+        names = [name for each in declared if each.key for name in named_parameters(each.key)]
+        if not any(each.key_arguments for each in declared):
+            # The task's code is missing, or its key takes any argument. By default a limit's name ends with those of its key.
+            names.append(limit.partition(" by ")[2])
         return any(map(self.is_secret, names))
+
+    def limit_key(self, limit: str, key: str) -> str:
+        """Return the key of a limit's partition for display."""
+        return REDACTED if key and self.hides_keys(limit) else key
+
+    def unique_key(self, task: str | None, key: str | None) -> str | None:
+        """Return a unique key for display. Without `task`, it is hidden if any task makes its keys from a secret argument."""
+        functions = (each.unique_key for name, each in self._tasks.items() if task in (name, None))
+        return REDACTED if key and self._take_secret(functions) else key
 
     def fair_key(self, key: str) -> str:
         """Return a fairness key for display. It is hidden if any task makes its keys from a secret argument."""
-        names = (name for task in self._tasks.values() if task.fair is not None for name in task.fair.arguments or ())
-        return REDACTED if any(map(self.is_secret, names)) else key
+        return REDACTED if self._take_secret(task.fair for task in self._tasks.values()) else key
 
     def sentences(self, explanation: Explanation) -> list[str]:
         """Return an explanation's sentences without a secret partition key."""
-        limit = explanation.room
-        if limit is None or not limit.key or not self.hides_keys(limit.name):
+        if (limit := explanation.room) is None:
             return explanation.sentences
-        return [text.replace(f"key {limit.key}", f"key {REDACTED}") for text in explanation.sentences]
+        shown = self.limit_key(limit.name, limit.key)
+        return [text.replace(f"key {limit.key}", f"key {shown}") for text in explanation.sentences]
+
+    def _take_secret(self, functions: Iterable[FairKey | UniqueKey | None]) -> bool:
+        """Return whether any of these key functions names a secret argument."""
+        return any(self.is_secret(name) for each in functions if each for name in each.named)
 
     def _may_be_secret(self, task: str, arguments: Mapping[str, Any]) -> bool:
         """Return whether an unnamed argument may be secret, given that any named one may be missing from `arguments`."""

@@ -35,7 +35,6 @@ from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
 from rota.stores.tenant_view import is_confined
-from rota.tasks.redaction.values import Redactor
 
 _REPORT_EVERY = 10 * BATCH_SIZE
 """Jobs between progress lines when stderr is not a terminal."""
@@ -59,9 +58,7 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     began, where, before = current_time(app), search.filter, options.before
     if not options.searching:  # raises for an unknown queue
         app.jobs(status=where.states, queue=where.queue, task=where.task, key=where.key, limit=1)
-    matches = partial(
-        all_matches, previews(app._callers_store), search, before=before, now=app.now(), redactor=Redactor(app.tasks)
-    )
+    matches = partial(all_matches, previews(app._callers_store), search, before=before, now=app.now(), redactor=app._redactor())
     counted = not (options.searching or change.followers)
     rows, total = matches(), 0
     if not options.as_json if options.dry_run else not options.yes:
@@ -82,7 +79,7 @@ def bulk_change(app: Rota, change: Change, search: Search, options: BulkOptions)
     elif not options.yes:
         confirmed = _confirm_found(app, change, rows, options.searching)
         rows, total = (row for row in (matches() if confirmed else ()) if row.id in confirmed), len(confirmed)
-    with running(app, change, total, keep=options.as_json, matching=_described(search)) as bulk:
+    with running(app, change, total, keep=options.as_json, matching=_described(app, search)) as bulk:
         with json_if_stopped(bulk, options.as_json), _progress(change.transition, total if counted else 0) as show:
             bulk.tell = lambda step: show(step.seen)
             bulk.apply_to_rows(rows, where.states, began if counted else current_time(app))
@@ -160,7 +157,7 @@ def confirm(question: str) -> None:
 def _show_errors(app: Rota, search: Search, before: str | None) -> None:
     if states := [state for state in search.filter.states if state in (*WAITING, State.FAILED)]:
         failing = replace(search, states=states, failing=True)
-        rows = all_matches(previews(app._callers_store), failing, before=before, now=app.now(), redactor=Redactor(app.tasks))
+        rows = all_matches(previews(app._callers_store), failing, before=before, now=app.now(), redactor=app._redactor())
         print_errors(groups_among(app.store, rows))
 
 
@@ -175,7 +172,7 @@ def _confirm_found(app: Rota, change: Change, rows: Iterator[JobRow], show: bool
     oldest: Micros | None = None
     for job in rows:
         if show and len(ids) < _SHOWN:
-            echo(f"{job.id}  {job.state}  {job.task}  {one_line(str(Redactor(app.tasks).arguments(job)))[:100]}", err=True)
+            echo(f"{job.id}  {job.state}  {job.task}  {one_line(str(app._redactor().arguments(job)))[:100]}", err=True)
         ids.add(job.id)
         oldest = job.created_at if oldest is None else min(oldest, job.created_at)
     if ids:
@@ -186,10 +183,11 @@ def _confirm_found(app: Rota, change: Change, rows: Iterator[JobRow], show: bool
     return ids
 
 
-def _described(search: Search) -> str:
+def _described(app: Rota, search: Search) -> str:
     """Describe a search for the audit log. A fairness key may be a secret, so it is left out like the text of a search."""
     states = "awaiting-signal" if search.by_signal else ",".join(search.filter.states)
-    named = {"state": states, "queue": search.queue, "task": search.task, "key": search.key, "signal": search.signal}
+    key = app._redactor().unique_key(search.task, search.key)
+    named = {"state": states, "queue": search.queue, "task": search.task, "key": key, "signal": search.signal}
     named |= {"failed_since": iso_timestamp(search.failed_since), "failed_before": iso_timestamp(search.failed_before)}
     return describe_filters(named | {"error_group": search.error_group, "q": search.query or search.fair})
 

@@ -50,7 +50,6 @@ from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, T
 from rota.model.states import WAITING
 from rota.rules.options import EDIT_FINISHED, edit_of
 from rota.stores.previews import previews
-from rota.tasks.redaction.values import Redactor
 
 _DEFAULT_STATES: dict[Transition, tuple[State, ...]] = {
     Transition.RETRY: (State.FAILED,),
@@ -172,7 +171,7 @@ def _retry_one(
 
 
 def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> str:
-    task, redactor = app.tasks.get(job.task), Redactor(app.tasks)
+    task, redactor = app.tasks.get(job.task), app._redactor()
     if task is None and (unknown := values.keys() - {field.name for field in fields_of_job(job, None, redactor)}):
         raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
     return edited_payload(app, job, redactor, values)
@@ -301,7 +300,7 @@ def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
         return
     page = parent.params
     before = page["before"] and resolve_id(app, page["before"])
-    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=Redactor(app.tasks))
+    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=app._redactor())
     listed = len(list(islice(matches(before=before, oldest_first=page["oldest_first"]), page["limit"])))
     if len(list(islice(matches(), listed + 1))) > listed:
         raise click.UsageError(

@@ -44,7 +44,7 @@ def explain(ctx: click.Context, id: str, as_json: bool) -> None:
         write_json(explanation_record(explanation))
         return
     echo(styled(explanation.task, bold=True), "  ", styled(explanation.status, fg=COLOURS[explanation.status], bold=True))
-    for sentence in explanation.sentences:
+    for sentence in app._redactor().sentences(explanation):
         for line in wrap_text(clean(sentence, 4_000), first="  "):
             echo(line)
 

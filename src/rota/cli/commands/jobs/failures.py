@@ -18,7 +18,6 @@ from rota.cli.output.tables import Column, name_column, write_table
 from rota.codec.text import one_line
 from rota.rules.error_groups import public_name
 from rota.stores.previews import previews
-from rota.tasks.redaction.values import Redactor
 
 _COLUMNS = (
     Column("group"),
@@ -50,7 +49,7 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
     """
     filters, app = given_filters(ctx), open_existing_app(ctx)
     search = search_of(app, filters | {"failing": True})
-    rows = all_matches(previews(app._callers_store), search, now=app.now(), redactor=Redactor(app.tasks))
+    rows = all_matches(previews(app._callers_store), search, now=app.now(), redactor=app._redactor())
     groups = groups_among(app.store, rows, fold=folds(search) and not every_message)
     if as_json:
         names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id", "messages")

@@ -141,8 +141,8 @@ def jobs(
     which = where(filters["status"], filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
     rows = find(store, which, limit, None if next_first else before, {each.options.queue for each in app.tasks.values()})
     if not next_first and (needs_search(filters) or oldest_first):
-        wanted, redactor = search_of(app, filters), Redactor(app.tasks)
-        found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor, oldest_first=oldest_first)
+        wanted = search_of(app, filters)
+        found = all_matches(store, wanted, before=before, now=app.now(), redactor=app._redactor(), oldest_first=oldest_first)
         rows = list(islice(found, limit))
     next_id = rows[-1].id if len(rows) == limit else None
     if next_first:
@@ -151,7 +151,7 @@ def jobs(
         write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
         return
     if as_csv:
-        records = map(job_record, map(Redactor(app.tasks).job, rows))
+        records = map(job_record, map(app._redactor().job, rows))
         write_csv([_CSV_COLUMNS, *([record[name] for name in _CSV_COLUMNS] for record in records)])
         if next_id is not None:
             echo(f"rota: there may be more: raise --limit, or add --before {next_id}", err=True)
@@ -170,9 +170,8 @@ def jobs(
 def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: str | None) -> tuple[list[JobRow], str | None]:
     """Return a page of scheduled jobs, and the `--before` of the next page."""
     rows: list[JobRow] = []
-    redactor = Redactor(app.tasks)
     while True:
-        page = search_scheduled(store, search, limit=limit - len(rows), before=before, now=app.now(), redactor=redactor)
+        page = search_scheduled(store, search, limit=limit - len(rows), before=before, now=app.now(), redactor=app._redactor())
         rows += page.jobs
         before = page.before
         if not page.truncated:
@@ -180,7 +179,7 @@ def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: st
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
-    now, redactor = current_time(app), Redactor(app.tasks)
+    now, redactor = current_time(app), app._redactor()
     waits = read_waits(app.store).by_job() if any(row.listening for row in rows) else {}
     write_table(_COLUMNS, [_cells(redactor.job(row), now, waits.get(row.id, []), redactor.tags(row)) for row in rows])
 
@@ -293,7 +292,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.store.workers())
-    shown = Redactor(app.tasks).job(cut_job(row, _MAX_READ))
+    shown = app._redactor().job(cut_job(row, _MAX_READ))
     if call is not None:
         shown = replace(shown, progress=call.progress)
     _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))

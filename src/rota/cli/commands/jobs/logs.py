@@ -16,7 +16,6 @@ from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import write_json
 from rota.rules.logs import LEVELS, LogLine, matches
-from rota.tasks.redaction.values import Redactor
 
 _POLL_INTERVAL = 0.5
 _COLOURS = {"WARNING": "yellow", "ERROR": "red", "CRITICAL": "red"}
@@ -63,7 +62,7 @@ def logs(
 
 
 def _read(app: Rota, id: str, follow: bool) -> Iterator[LogLine]:
-    redactor, after = Redactor(app.tasks), (0, 0)
+    redactor, after = app._redactor(), (0, 0)
     while True:
         ended = not follow or all(row.state.final for row in app.store.get([id]))  # first: a log precedes its outcome
         for line in shown_log(app.store, id, redactor, after):

@@ -21,6 +21,7 @@ from rota.rules.limits.status import LimitStatus
 from rota.stores.partitions import holding_partitions
 from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
+from rota.tasks.redaction.values import Redactor
 
 _FAILURES = 20
 """Number of recent failures shown."""
@@ -62,6 +63,7 @@ class Snapshot(Struct, frozen=True):
     """Limit partitions that hold jobs, ordered by the number held, highest first."""
     failures: list[JobRow]
     """The most recently failed jobs."""
+    redactor: Redactor
 
     @property
     def total(self) -> Rates:
@@ -96,6 +98,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
             key=lambda limit: (-limit.held, limit.name, limit.key),
         ),
         failures=previews(store).latest(State.FAILED, _FAILURES),
+        redactor=app._redactor(),
         took=monotonic() - started,
     )
 

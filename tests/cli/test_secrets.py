@@ -1,0 +1,186 @@
+"""No command, page, route or log line shows a secret argument, or a key that is made from one."""
+
+from __future__ import annotations
+
+import json
+import logging
+import re
+import sys
+from collections.abc import Iterator
+from contextlib import closing
+from itertools import product
+from pathlib import Path
+from types import ModuleType
+
+import click
+import pytest
+from starlette.testclient import TestClient
+from werkzeug.test import Client
+
+from cli.conftest import Call
+from dashboard.shop import SAME_ORIGIN, client_of
+from rota import Cron, Limit, Rota, WaitTimeout, current_job
+from rota._utils.clock import machine_now
+from rota.cli.group import rota
+from rota.dashboard import Dashboard
+from rota.dashboard.routes import ROUTES as PAGES
+from rota.dashboard.routes import STORES_ROUTES
+from rota.http import Api, Grant
+from rota.http.routes import ROUTES
+from support.workers import eventually
+
+pytestmark = pytest.mark.slow
+
+SECRET, HARMLESS = "made-up-9c41", "bakery-17"
+
+COMMANDS = {
+    "jobs": ["", "--csv", "--next-first"],
+    "jobs show": ["{held}", "{failed}", "{debounced}"],
+    "jobs explain": ["{held}"],
+    "jobs failures": [""],
+    "jobs signals": [""],
+    "jobs logs": ["{failed}"],
+    "jobs rehearse": [""],
+    "jobs stack": ["{held}"],
+    "jobs wait": ["{failed}"],
+    "jobs signal": ["{held} go --force"],
+    "jobs post": ["{held} note --force"],
+    **dict.fromkeys(("queues", "tasks", "workers", "limits", "keys", "schedules", "stats", "metrics", "migrate"), ("",)),
+    "check": ["--jobs --max-wait 0.001"],
+    "top": ["--once"],
+    "move": ["--from {url} --to sqlite:///{folder}/other.db --dry-run"],
+    "send": ["sync --kwargs {arguments}"],
+    **dict.fromkeys(("workers quiet", "workers resume", "workers stop"), ("--all",)),
+    **dict.fromkeys(("queues pause", "queues resume"), ("default",)),
+    **dict.fromkeys(("tasks pause", "tasks resume"), ("sync",)),
+    "limits set": ["partner 1/d --key {value}"],
+    "limits clear": ["partner --key {value}"],
+    "schedules add": ["sync other --kwargs {arguments} --cron @yearly"],
+    "schedules edit": ["sync other --priority 1"],
+    **dict.fromkeys((f"schedules {verb}" for verb in ("show", "pause", "resume", "run", "delete")), ("sync other",)),
+    "keys release": ["charge {value}"],
+    "jobs edit": ["{held} --priority 1"],
+    "jobs cancel": ["--key {value} --yes"],
+    "jobs retry": ["{failed}"],
+    "jobs delete": ["--status cancelled --yes"],
+    "worker": ["--burst"],
+    "purge": ["--dry-run"],
+    "audit": [""],
+}
+"""The arguments of each run of each command, in the order of the runs."""
+MAY_FAIL = {"check", "jobs stack", "jobs wait"}
+NOT_RUN = {"api", "dashboard", "celery", "demo", "bench"}
+"""The first two serve the routes and the pages. The others do not read the app's jobs."""
+
+
+class Shop:
+    """An app whose every kind of key is made from an argument, which is secret or harmless."""
+
+    def __init__(self, url: str, value: str) -> None:
+        self.app = app = Rota(url, job_logs="all")
+        key = (lambda token, **rest: token) if value == SECRET else (lambda tenant, **rest: tenant)
+
+        def sync(token: str = "", tenant: str = "") -> None:
+            current_job().step("first", lambda: None)
+            self.sync.enqueue(token, tenant)  # under its own key, which logs a warning
+
+        def charge(token: str = "", tenant: str = "") -> None:
+            raise ValueError("declined")
+
+        self.sync = app.task(name="sync", rate=Limit("1/h", key=key, name="partner"), key=key, fair=key)(sync)
+        charging = app.task(name="charge", key=key, key_until="forever", max_attempts=1)(charge)
+        debouncing = app.task(name="index", key=key, replace=True, delay=0.001, max_attempts=1)(charge)
+        self.arguments = {"token" if value == SECRET else "tenant": value}
+        self.sync.enqueue(**self.arguments)
+        self.ids = {"failed": charging.enqueue(**self.arguments).id, "debounced": debouncing.enqueue(**self.arguments).id}
+        eventually(lambda: app.drain() is not None and app.get(self.ids["debounced"]).status == "failed")
+        self.ids["held"] = self.sync.enqueue(**self.arguments).id
+        app.drain()
+        assert app.get(self.ids["held"]).status == "held"
+        with pytest.raises(WaitTimeout):  # it logs why its job waits
+            next(self.sync.using(key=False).map([()], kwargs=self.arguments, timeout=0))
+        self.sync.save_schedule(Cron("@yearly", name="yearly"), **self.arguments)
+
+
+def names_of(group: click.Group, prefix: str = "") -> Iterator[str]:
+    context = click.Context(group)
+    for name in group.list_commands(context):
+        yield prefix + name
+        if isinstance(command := group.get_command(context, name), click.Group):
+            yield from names_of(command, f"{prefix}{name} ")
+
+
+def commands(shop: Shop, call: Call, **values: object) -> Iterator[tuple[str, str]]:
+    assert {*names_of(rota)} == {*COMMANDS, *NOT_RUN}
+    values |= shop.ids | {"arguments": json.dumps(shop.arguments, separators=(",", ":"))}
+    for name, runs in COMMANDS.items():
+        for run in runs:
+            result = call.result(*name.split(), *(each.format(**values) for each in run.split()))
+            assert result.exit_code == 0 or name in MAY_FAIL, f"{name}: {result.output}"
+            yield f"rota {name}", result.output
+
+
+def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
+    """Request every page for every job, with the parameters of all pages. Forms come last, because they change things."""
+    one, several = client_of(shop.app), Client(Dashboard({"a": shop.app, "b": shop.app}, authorize=lambda _: "operator"))
+    rules = [(one, rule) for rule in PAGES.iter_rules()] + [(several, rule) for rule in STORES_ROUTES.iter_rules()]
+    form = {"queue": "default", "worker": "none", "size": "1/d", "action": "edit", "priority": "2", "step": "first"}
+    for method in ("GET", "POST"):
+        for (client, rule), id, name in product(rules, shop.ids.values(), ("yearly", "partner")):
+            if method in (rule.methods or ()):
+                values = form | {"id": id, "task": "sync", "name": name}
+                path = rule.rule.replace("<id>", id)
+                for query in ({}, values):
+                    response = client.open(path, method=method, query_string=query, data=values, headers=SAME_ORIGIN)
+                    assert response.status_code < 500, path
+                    yield f"{method} {rule.rule}", response.text
+    by_key = {"action": "cancel", "scope": "all", "key": value, "began": machine_now()}
+    one.post("/jobs/change", data=by_key, headers=SAME_ORIGIN)
+    audit = one.get("/audit").text
+    assert "matching key=" in audit
+    yield "the audit log", audit
+
+
+def routes(shop: Shop) -> Iterator[tuple[str, str]]:
+    """Request every route for every job. A stream of events ends only for a job that has finished."""
+    client = TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
+    for (method, route, _), (kind, id) in product(ROUTES, shop.ids.items()):
+        if kind != "held" or not route.endswith("/events"):
+            path = re.sub("{name.*}", "sync", route.replace("{id}", id))
+            call = {"kwargs": shop.arguments}
+            body = {"name": "note", "job": call} if route.endswith("/messages") else call
+            response = client.request(method, path, json=body if method == "POST" else None)
+            assert response.status_code < 300 or response.status_code == 409, f"{route}: {response.text}"
+            yield f"{method} {route}", response.text
+
+
+@pytest.mark.parametrize("value", [SECRET, HARMLESS], ids=["secret", "harmless"])
+@pytest.mark.parametrize("surface", ["commands", "pages", "routes"])
+def test_only_a_secret_is_hidden(
+    surface: str,
+    value: str,
+    url: str,
+    call: Call,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    caplog: pytest.LogCaptureFixture,
+) -> None:
+    caplog.set_level(logging.DEBUG, "rota")
+    monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
+    shop = Shop(url, value)
+    module = ModuleType("secret_shop")
+    vars(module)["app"] = shop.app
+    monkeypatch.setitem(sys.modules, module.__name__, module)
+    monkeypatch.setenv("ROTA_APP", "secret_shop:app")
+    monkeypatch.delenv("ROTA_URL")
+    with closing(shop.app):
+        shown = {
+            "commands": commands(shop, call, value=value, url=url, folder=tmp_path),
+            "pages": pages(shop, value),
+            "routes": routes(shop),
+        }
+        outputs = [*shown[surface], ("the log", caplog.text)]
+    if value == SECRET:
+        assert {name for name, text in outputs if SECRET in text} == set()
+    else:
+        assert {name for name, text in outputs if "[redacted]" in text} == set()
