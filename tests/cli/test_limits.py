@@ -135,7 +135,8 @@ def test_a_held_job_shows_its_limit(limited: list[Job[Any]], coded: list[str], c
     assert call.json("jobs", "show", held.id)["held_by"] == {"limit": "partner", "key": "a"}
     assert call.json("stats")["states"]["held"] == 2
     told = call("jobs", "explain", held.id, *coded)
-    assert "Limit 'partner' is full for key \"a\" until " in told
+    assert "Limit 'partner' is full for key \"a\": " in told
+    assert "1 job is ahead of it: about 2 h at 1/h." in told
     assert "It holds 2 jobs." in told
     assert call.json("jobs", "explain", held.id, *coded)["limit"]["size"] == "1/h"
 

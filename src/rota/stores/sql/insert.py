@@ -169,16 +169,15 @@ def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[
 
     `job` is the last of `calls` consecutive calls with that key.
     """
-    is_contended = False
     while True:
-        holder = yield from replace_steps(job, calls, now, callers=lock, is_contended=is_contended)
+        holder = yield from replace_steps(job, calls, now, callers=lock)
         if holder is not None:
             return Inserted(holder, existed=True)
         [inserted] = yield from add_steps([job], now)
+        # If the job existed, a concurrent call took the key first. The next pass of the loop overwrites that call's job.
         if not inserted.existed:
             yield from follow_predecessor_steps(job, now, callers=lock)
             return inserted
-        is_contended = True  # another transaction has taken the key or locked its job, which the next pass overwrites
 
 
 def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:

@@ -42,5 +42,19 @@ select id, case when :notifies then pg_notify(:channel, '')::text else '' end fr
 union all
 select id, '' from rota_jobs where key = :key and task = :task and worker is not null
 
--- fragment: is_debounced_and_unlocked
-id = any(array(select id from rota_jobs where {is_debounced} for no key update skip locked))
+-- name: try_lock_debounced
+-- Like `lock_debounced`, but return a row of nulls if another transaction has locked the job.
+with locked as (
+    update rota_jobs
+    set key_waiting = true
+    where id = any(array(
+        select id from rota_jobs where {is_debounced} and {was_unlocked_at_snapshot} for no key update skip locked
+    ))
+    {returning_debounced}
+)
+select locked.* from rota_jobs left join locked on true where {is_debounced}
+
+-- fragment: was_unlocked_at_snapshot
+-- `skip locked` alone would lock a job whose claim has committed since this query's snapshot. The row's `xmax` is then that
+-- claim's id, which is neither the id of the row's writer nor older than every transaction that the snapshot hides.
+(xmax = xmin or age(xmax) > age(pg_snapshot_xmin(pg_current_snapshot())::xid))

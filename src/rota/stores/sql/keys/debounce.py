@@ -13,20 +13,18 @@ from rota.stores.sql.keys.locks import wait_for_lock
 from rota.stores.sql.rows import as_json
 
 
-def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool, is_contended: bool) -> Steps[str | None]:
-    """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key seems free now.
+def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Steps[str | None]:
+    """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key is free now.
 
     `job` stands for `calls` enqueue calls, and is the last of them. `callers` is true if the queries run in the caller's own
-    transaction. There, a job that another transaction has locked is found only with `is_contended`.
+    transaction.
     """
     key = {"task": job.task, "key": job.key}
     params = key | {"job_id": job.id, "now": now}
-    if not callers:
-        found = yield "lock_debounced", params
-    elif is_contended:
+    query = "try_lock_debounced" if callers else "lock_debounced"
+    found = yield query, params
+    if found and found[0][0] is None:  # another transaction has locked the job
         found = yield from wait_for_lock("lock_debounced", params)
-    else:
-        found = yield "try_lock_debounced", params
     if not found:
         return None
     # If a limit has held the job and then requeued it, `held_limit` and `held_key` name that limit's partition.

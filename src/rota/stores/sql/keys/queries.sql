@@ -20,14 +20,11 @@
 update rota_jobs set key_waiting = true where {is_debounced} {returning_debounced}
 
 -- name: try_lock_debounced
--- Like `lock_debounced`, but find nothing if another transaction has locked the job.
-update rota_jobs set key_waiting = true where {is_debounced_and_unlocked} {returning_debounced}
+-- Like `lock_debounced`. On Postgres it does not wait for a lock.
+update rota_jobs set key_waiting = true where {is_debounced} {returning_debounced}
 
 -- fragment: is_debounced
 key = :key and task = :task and (select true from rota_jobs where id = :job_id) is null
-
--- fragment: is_debounced_and_unlocked
-{is_debounced}
 
 -- fragment: returning_debounced
 returning id || '',
