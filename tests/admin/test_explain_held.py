@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 from starlette.testclient import TestClient
 
-from rota import Job, Limit, Rota
+from rota import Job, Limit, Rota, Snooze
 from rota.admin.explain import explanation
 from rota.cli.commands.top.snapshot import take_snapshot
 from rota.http import Api, Grant
@@ -55,6 +55,29 @@ def test_no_time_is_given_during_a_pause(clocked: Rota) -> None:
     last = held(clocked, 3)[-1]
     clocked.pause_task("call")
     assert "2 jobs are ahead of it." in last.explain().sentences
+
+
+def test_no_time_is_given_behind_jobs_of_another_queue(clocked: Rota) -> None:
+    held(clocked, 2)
+    last = clocked.tasks["call"].using(queue="other").enqueue(3)
+    clocked.drain()
+    assert "2 jobs are ahead of it." in last.explain().sentences
+
+
+def test_a_cooldown_saves_up_only_the_burst(clocked: Rota) -> None:
+    @clocked.task(rate=Limit("1/m", burst=3))
+    def call(number: int) -> None:
+        raise Snooze(300, limit=True)
+
+    *_, last = call.enqueue_many((number,) for number in range(11))
+    clocked.drain()
+    assert "9 jobs are ahead of it: about 12 min at 1/m." in last.explain().sentences
+
+
+def test_without_the_code_a_limit_that_holds_no_job_keeps_its_metric(clocked: Rota) -> None:
+    held(clocked, 0)
+    with Rota(clocked.url) as monitor:
+        assert b'limit="rate of call"} 0' in exposition(monitor)[0]
 
 
 def test_jobs_of_other_fairness_keys_are_not_counted(clocked: Rota) -> None:

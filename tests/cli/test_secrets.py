@@ -184,3 +184,11 @@ def test_only_a_secret_is_hidden(
         assert {name for name, text in outputs if SECRET in text} == set()
     else:
         assert {name for name, text in outputs if "[redacted]" in text} == set()
+
+
+def test_a_key_that_is_made_from_a_count_of_tokens_stays_visible() -> None:
+    with Rota("memory://") as app:
+        app.task(lambda max_tokens: None, name="ask", key=lambda max_tokens: max_tokens)
+        redactor = app._redactor()
+        assert redactor.unique_key("ask", "300") == redactor.limit_key("rate of ask by max_tokens", "300") == "300"
+        assert redactor.hides_keys("rate of ask by token, max_tokens")

@@ -15,6 +15,7 @@ import pytest
 from dashboard.shop import PAGES, client_of, text
 from rota import Rota, current_job
 from rota.admin import Search, count_jobs, failure_groups, limit_jobs, search_jobs
+from rota.admin.jobs import find_all, where
 from rota.errors import NotSupported
 from rota.stores import Store, open_store
 from rota.stores.base import ExtendedStore, Feature, supports
@@ -182,6 +183,14 @@ def test_a_lasting_key_is_refused_by_name(make_app: MakeApp) -> None:
     with pytest.raises(NotSupported, match="does not support `key_until`"):
         app.named("charge").using(key="k", key_until="forever").enqueue()
     assert (list(app.jobs()), app.lasting_keys()) == ([], [])
+
+
+def test_a_listing_goes_on_after_a_short_page(make_app: MakeApp) -> None:
+    app = make_app()
+    jobs = app.named("mail").enqueue_many([()] * 5)
+    find = app.store.find
+    app.store.find = lambda which, limit, before=None: find(which, min(limit, 2), before)
+    assert len(list(find_all(app.store, where(None, None, "mail", None)))) == len(jobs)
 
 
 def test_a_store_that_can_only_list_all_partitions_explains_a_held_job(make_app: MakeApp) -> None:

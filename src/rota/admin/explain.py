@@ -190,5 +190,8 @@ def _line(
     jobs = [*store.get(ids), job]
     paused_tasks = task_pauses(pauses, now)
     is_paused = any(each.task in paused_tasks or queue_pause(each.queue, pauses, now) for each in jobs)
-    is_steady = not is_paused and registry is not None and all(registry.has_only_rate(each.task) for each in jobs)
+    is_one_queue = all(each.queue == job.queue for each in jobs)  # another queue may have no worker
+    is_steady = (
+        is_one_queue and not is_paused and registry is not None and all(registry.has_only_rate(each.task) for each in jobs)
+    )
     return line_of(jobs, partition, now, is_cut=len(ids) == _MAX_SCANNED, is_steady=is_steady)

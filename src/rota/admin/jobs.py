@@ -98,8 +98,6 @@ def find_all(store: Store, which: Where, before: str | None = None, queues: Iter
     """Yield every matching job, newest first. Raises like `find`."""
     while rows := find(store, which, BATCH_SIZE, before, queues):
         yield from rows
-        if len(rows) < BATCH_SIZE:
-            return
         before = rows[-1].id
 
 

@@ -19,7 +19,8 @@ def time_to_admit(limit: LimitStatus, jobs: int, run_time: Micros | None, now: M
     size, closed = read_size(limit.size), (limit.closed_until or now) - now
     if isinstance(size, Rate):
         if limit.left is not None:
-            return max(closed, size.span(max(0, jobs - limit.left)))
+            after_cooldown = closed + size.span(max(0, jobs - (limit.burst or jobs)))  # a cooldown saves up only the burst
+            return max(after_cooldown, size.span(max(0, jobs - limit.left)))
         return (limit.opens_at or now) - now + size.span(max(0, jobs - 1))
     if run_time is None:
         return None

@@ -162,8 +162,8 @@ class Redactor:
         names = [name for each in declared if each.key for name in named_parameters(each.key)]
         if not any(each.key_arguments for each in declared):
             # The task's code is missing, or its key takes any argument. By default a limit's name ends with those of its key.
-            names.append(limit.partition(" by ")[2])
-        return any(map(self.is_secret, names))
+            names += limit.partition(" by ")[2].split(", ")
+        return self._has_secret(names)
 
     def limit_key(self, limit: str, key: str) -> str:
         """Return the key of a limit's partition for display."""
@@ -187,7 +187,11 @@ class Redactor:
 
     def _take_secret(self, functions: Iterable[FairKey | UniqueKey | None]) -> bool:
         """Return whether any of these key functions names a secret argument."""
-        return any(self.is_secret(name) for each in functions if each for name in each.named)
+        return self._has_secret(name for each in functions if each for name in each.named)
+
+    def _has_secret(self, parameters: Iterable[str]) -> bool:
+        """Return whether one of these parameters is secret. One that is named like a count, such as `max_tokens`, is not."""
+        return any(self.is_secret(name, 0) for name in parameters)
 
     def _may_be_secret(self, task: str, arguments: Mapping[str, Any]) -> bool:
         """Return whether an unnamed argument may be secret, given that any named one may be missing from `arguments`."""
