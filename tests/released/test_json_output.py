@@ -11,6 +11,8 @@ from released import FIRST, differences, recorded, run_module
 pytestmark = pytest.mark.slow
 
 GOLDEN = recorded("commands", FIRST)
+FILLED_IN = {"jobs explain {held}": ["$.output.ahead was None and is 0"]}
+"""The values that the first release left empty, by command."""
 
 
 @pytest.fixture(scope="module")
@@ -20,7 +22,7 @@ def outputs(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
 
 @pytest.mark.parametrize("line", GOLDEN)
 def test_a_command_keeps_its_output(outputs: dict[str, Any], line: str) -> None:
-    assert differences(GOLDEN[line], outputs[line]) == []
+    assert differences(GOLDEN[line], outputs[line]) == FILLED_IN.get(line, [])
 
 
 def test_every_released_command_with_json_output_is_recorded() -> None:

@@ -262,7 +262,7 @@ def test_a_quota_in_tokens_is_used_while_workers_are_killed() -> None:
         since = world.kernel.now + 1
         world.settle()
         used = sum(world.promises.specs[run.id].cost for run in world.promises.runs if since <= run.at < since + 4)
-        assert used >= 4 * 300 - 40  # a job that straddles the end is missing
+        assert used >= 4 * 300 / 1.025 - 40  # the rate has a margin, and a job that straddles the end is missing
 
     World("tokens", 0).check(scenario)
 
