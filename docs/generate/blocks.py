@@ -7,24 +7,53 @@ from __future__ import annotations
 
 import ast
 import inspect
+import json
+import logging
 import re
 from collections.abc import Iterable, Iterator, Sequence
+from contextlib import redirect_stderr
 from enum import StrEnum
+from functools import cache, partial
+from io import StringIO
 from itertools import pairwise
 from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
 
 import click
+from click.testing import CliRunner
 
 from rota import Rota, current_job
+from rota._utils.clock import SECOND
 from rota.admin.health.problems.kinds import JOB_PROBLEMS, ProblemKind
 from rota.cli.group import rota
 from rota.http import operations
 from rota.metrics import Collector, alert_rules
-from rota.model import FINAL, TRANSITIONS, State, StoreWarning
+from rota.model import FINAL, TRANSITIONS, State, StoreWarning, WorkerRow
 
 DOCS = Path(__file__).parents[1]
 BLOCK = re.compile(r"(<!-- generated (\w+): run make reference -->\n).*?(<!-- end of \2 -->)", re.DOTALL)
+
+# By block: a command, and the objects in its JSON whose fields are listed besides the top level's. `[]` marks a list.
+JSON_BLOCKS = {
+    "json_jobs": ("jobs --status held", "jobs[]", "jobs[].held_by"),
+    "json_jobs_show": ("jobs show {retrying}", "attempts[]", "attempts[].error", "steps[]"),
+    "json_jobs_explain": ("jobs explain {waiting}", "wait"),
+    "json_jobs_logs": ("jobs logs {retrying}", "lines[]"),
+    "json_jobs_signals": ("jobs signals", "signals[]", "signals[].oldest"),
+    "json_jobs_failures": ("jobs failures", "failures[]"),
+    "json_queues": ("queues", "queues[]"),
+    "json_tasks": ("tasks", "tasks[]"),
+    "json_limits": ("limits", "limits[]"),
+    "json_keys": ("keys", "keys[]"),
+    "json_schedules": ("schedules", "schedules[]"),
+    "json_stats": ("stats", "counts[]", "workers[]"),
+    "json_history": ("stats --by task", "groups[]", "groups[].run_time"),
+    "json_check": ("check", "problems[]"),
+    "json_audit": ("audit", "changes[]"),
+    "json_migrate": ("migrate --plan --url {empty}", "migrations[]"),
+    "json_move": ("move --from {unused} --to {target}",),
+}
 
 
 def pages_with_blocks() -> dict[Path, str]:
@@ -70,6 +99,65 @@ def _contexts(context: click.Context) -> Iterator[click.Context]:
             command = group.get_command(context, name)
             assert command is not None
             yield from _contexts(click.Context(command, parent=context, info_name=name))
+
+
+def json_fields(block: str) -> str:
+    """Return the fields that a command prints with `--json`. If it prints a job, the job's own fields are not repeated."""
+    printed = _printed_json()
+    _, *paths = JSON_BLOCKS[block]
+    top = list(printed[block])
+    of_job = printed["json_jobs"]["jobs"][0].keys()
+    if of_job <= set(top):
+        rows = [("Top level", "Those of a [job](#rota-jobs), and " + _names(name for name in top if name not in of_job))]
+    else:
+        rows = [("Top level", _names(top))]
+    for path in paths:
+        value = printed[block]
+        for name in path.split("."):
+            value = value[name.removesuffix("[]")][0] if name.endswith("[]") else value[name]
+        rows.append((f"`{path}`", _names(value)))
+    return _table(("JSON object", "Fields"), rows)
+
+
+@cache
+def _printed_json() -> dict[str, Any]:
+    """Run each block's command on a sample store, because the commands build their JSON by hand and declare no schema."""
+    printed = {}
+    with TemporaryDirectory() as folder:
+        urls = {name: f"sqlite:///{Path(folder, name).as_posix()}.db" for name in ("sample", "empty", "unused", "target")}
+        values = urls | _fill_store(urls["sample"])
+        runner = CliRunner(env={"ROTA_URL": urls["sample"], "ROTA_APP": None})
+        runner.invoke(rota, ["queues", "pause", "other"])  # for the audit log
+        runner.invoke(rota, ["migrate", "--url", urls["unused"]])  # `move` needs a source without workers
+        for block, (command, *_) in JSON_BLOCKS.items():
+            result = runner.invoke(rota, [*(word.format(**values) for word in command.split()), "--json"])
+            assert result.stdout, f"rota {command}: {result.stderr or result.exception}"
+            printed[block] = json.loads(result.stdout)
+    return printed
+
+
+def _fill_store(url: str) -> dict[str, str]:
+    """Store one of everything that a command lists, and return the ids of the jobs that the commands show."""
+    with Rota(url, job_logs="all") as app, redirect_stderr(StringIO()):  # the sample's failure is logged
+
+        @app.task(name="fail", retry="1h")
+        def fail() -> None:
+            current_job().step("step", int)
+            logging.getLogger("sample").warning("a line for the job's log")
+            raise ValueError
+
+        wait = app.task(name="wait")(lambda: current_job().receive("go"))
+        limited = app.task(name="limited", rate="1/h")(lambda: None)
+        limited.save_schedule("0 0 1 1 *")
+        limited.enqueue_many([(), ()])
+        jobs = {"retrying": fail.enqueue().id, "waiting": wait.using(key="key", key_until="forever").enqueue().id}
+        app.drain(schedules=False)
+        app.store.join(WorkerRow("id", "name", "host", 1, ["other"], [], 1, 3600 * SECOND, "0"))
+    return jobs
+
+
+def _names(names: Iterable[str]) -> str:
+    return ", ".join(f"`{name}`" for name in names)
 
 
 def states() -> str:
@@ -151,3 +239,4 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
 
 
 BLOCKS = {block.__name__: block for block in (command_list, states, problems, store_warnings, metrics, alerts, routes)}
+BLOCKS |= {block: partial(json_fields, block) for block in JSON_BLOCKS}
