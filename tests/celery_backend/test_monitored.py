@@ -69,6 +69,7 @@ def reused_name(connection, others):
     server = connection.default_channel.client
     for server in others:
         server.send("hello")
+app.conf.broker_transport_options = dict(queue_order_strategy="priority")
 """
 EXPIRING = """
 import os, time
@@ -145,6 +146,7 @@ def test_check_finds_code_that_takes_the_broker_for_redis(tmp_path, call, status
     at_startup = ["shop.py:8 calls"] if status else []
     assert found == ["shop.py:12 passes", "shop.py:12 reads", "shop.py:16 calls", "shop.py:18 calls", *at_startup]
     assert "broker_url is not Rota's yet" in done.stdout
+    assert "['queue_order_strategy'] has no effect: queues take turns, so give their tasks priorities" in done.stdout
 
 
 def test_a_beat_entry_expires_as_if_each_run_was_sent_on_time(tmp_path):

@@ -84,7 +84,10 @@ def differences(celery: Any) -> Iterator[str]:
         yield "result_failure_expires has no effect: Rota's result backend keeps every result for result_expires"
     options = conf.broker_transport_options or {}
     for name in sorted(options.keys() - {*Settings.__struct_fields__, *(conf.task_publish_retry_policy or ())}):
-        yield f"broker_transport_options[{name!r}] has no effect"
+        remedy = (
+            ": queues take turns, so give their tasks priorities for a strict order" if name == "queue_order_strategy" else ""
+        )
+        yield f"broker_transport_options[{name!r}] has no effect{remedy}"
     for queue in _queues(celery):
         yield from _queue_differences(queue)
     yield from bootsteps.differences(celery)
