@@ -30,6 +30,7 @@ from rota.cli.group import rota
 from rota.http import operations
 from rota.metrics import Collector, alert_rules
 from rota.model import FINAL, TRANSITIONS, State, StoreWarning, WorkerRow
+from rota.worker import Worker
 
 DOCS = Path(__file__).parents[1]
 BLOCK = re.compile(r"(<!-- generated (\w+): run make reference -->\n).*?(<!-- end of \2 -->)", re.DOTALL)
@@ -160,6 +161,17 @@ def _names(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
+def worker_options() -> str:
+    """Return the options in the docstring of `Worker`, with the defaults in its signature."""
+    parameters = inspect.signature(Worker).parameters
+    options = re.findall(r"^- `(\w+)`: (.*(?:\n  .*)*)", inspect.getdoc(Worker) or "", re.MULTILINE)
+    rows = []
+    for name, text in options:
+        meaning = " ".join(text.split())
+        rows.append((f"`{name}`", f"`{parameters[name].default!r}`", meaning[0].upper() + meaning[1:]))
+    return _table(("Option", "Default", "Meaning"), rows)
+
+
 def states() -> str:
     """Return the state diagram."""
     arrows: dict[tuple[str, str], list[str]] = {}
@@ -175,9 +187,12 @@ def states() -> str:
 
 
 def problems() -> str:
-    meanings = _docstrings(ProblemKind)
-    rows = [(f"`{kind}`", meanings[kind], "Yes" if kind in JOB_PROBLEMS else "") for kind in ProblemKind]
-    return _table(("Problem", "Meaning", "Needs `--jobs`"), rows)
+    rows = []
+    for kind, description in _docstrings(ProblemKind).items():
+        meaning, _, severity = description.rpartition(". ")
+        assert severity.startswith(("Critical", "Always")), f"the docstring of {kind!r} must end with its severity"
+        rows.append((f"`{kind}`", f"{meaning}.", severity, "Yes" if kind in JOB_PROBLEMS else ""))
+    return _table(("Problem", "Reported when", "Severity", "Needs `--jobs`"), rows)
 
 
 def store_warnings() -> str:
@@ -238,5 +253,7 @@ def _table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
     return "".join(f"| {' | '.join(row)} |\n" for row in [header, ["---"] * len(header), *rows])
 
 
-BLOCKS = {block.__name__: block for block in (command_list, states, problems, store_warnings, metrics, alerts, routes)}
+BLOCKS = {
+    block.__name__: block for block in (command_list, worker_options, states, problems, store_warnings, metrics, alerts, routes)
+}
 BLOCKS |= {block: partial(json_fields, block) for block in JSON_BLOCKS}

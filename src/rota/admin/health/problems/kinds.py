@@ -45,7 +45,7 @@ class Subject(Enum):
 
 
 class ProblemKind(StrEnum):
-    """The kinds of problem that `check` reports."""
+    """The kinds of problem that `check` reports. The last sentence of each description gives its severity."""
 
     _subject: Subject
 
@@ -56,59 +56,74 @@ class ProblemKind(StrEnum):
         return kind
 
     SEALED = "sealed"
-    """The store is locked by a transfer, in progress or complete, so no job runs."""
+    """The store is locked by a transfer, in progress or complete, so no job runs. Always critical."""
     LEASE = "lease"
-    """A worker's lease expired and no other worker has rescued its jobs."""
+    """A worker's lease expired and no other worker has rescued its jobs. Critical after a minute, or if no worker is alive."""
     OUTCOMES = "outcomes"
-    """A worker reaches the store, but cannot store the outcomes of its jobs."""
+    """A worker reaches the store, but has been unable to store the outcomes of its jobs for 10 seconds. Always critical."""
     PRUNING = "pruning"
-    """A worker cannot delete the finished jobs that are past their retention."""
+    """A worker cannot delete the finished jobs that are past their retention. With `--jobs` and `--app`, the check also
+    reports finished jobs that are 36 hours past it. Always a warning."""
     UNKNOWN_TASK = "unknown-task"
-    """Jobs are waiting whose task no live worker of their queue has registered."""
+    """Jobs are waiting whose task no live worker of their queue has registered. Critical if such a job is due within an
+    hour."""
     TASK_VERSION = "task-version"
-    """Jobs are waiting that began with a higher version of their task than any live worker of their queue has."""
+    """Jobs are waiting that began with a higher version of their task than any live worker of their queue has. Critical if
+    such a job is due within an hour."""
     UNSERVED_QUEUE = "unserved-queue"
-    """Jobs are waiting in a queue that no live worker serves."""
+    """Jobs are waiting in a queue that no live worker serves. Critical once a job has waited for two minutes, or for the
+    queue's own `max_wait`."""
     FALLEN = "fallen"
-    """An embedded worker crashed. It is waiting to be restarted, or was restarted recently."""
+    """An embedded worker crashed. It is waiting to be restarted, or was restarted in the last ten minutes. Critical while
+    the worker is down."""
     STALLED = "stalled"
-    """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due."""
+    """A live worker has claimed nothing for a minute, although it has free slots and could run jobs that are due. Always
+    critical."""
     SCHEDULE = "schedule"
-    """A run is a minute overdue, no worker is alive to start a new schedule, or one stays paused for a restored tenant."""
+    """A run is a minute overdue, no worker is alive to start a new schedule, or one stays paused for a restored tenant.
+    Critical once a run is late by two minutes, or by the queue's own `max_wait`."""
     WAITING = "waiting", Subject.THRESHOLD
-    """A due job has waited longer than allowed."""
+    """A due job has waited longer than `max_wait`. Critical, with some exceptions while the queue's backlog shrinks."""
     PAUSED = "paused", Subject.THRESHOLD
-    """A queue or task has been paused longer than allowed."""
+    """A queue or task has been paused longer than `max_pause`. Critical if due jobs wait."""
     VERSIONS = "versions"
-    """Workers with different Rota versions have been running together for longer than a deploy takes."""
+    """Workers with different Rota versions have been running together for an hour, which is longer than a deploy takes.
+    Always a warning."""
     UNCONFIRMED = "unconfirmed"
-    """The HTTP API of Rota 0.2 stored jobs as due in the year 2200, and stopped before it gave them their real time."""
+    """The HTTP API of Rota 0.2 stored jobs as due in the year 2200, and stopped before it gave them their real time. Always
+    a warning."""
     STORE = "store"
-    """The store reports a warning."""
+    """The store reports a warning. Critical for some of the store's warnings."""
     FAILING = "failing", Subject.JOBS
-    """A task's attempts are failing. Like the kinds below, it is reported only by a check with `jobs=True`."""
+    """A task's attempts are failing. Critical if the task has an outage."""
     EXPIRING = "expiring", Subject.JOBS
-    """Many of a task's jobs expire before they start."""
+    """At least five of a task's recent jobs, and at least 5% of them, expired before they started. Critical if the expired
+    jobs outnumber those that ran by three or more."""
     CRASHING = "crashing", Subject.JOBS
-    """A job kills its workers: several workers died while they had it, and the last of them had no other job."""
+    """A job kills its workers: three workers died while they had it, and the last of them had no other job. Critical until
+    the job has finished."""
     THROTTLED = "throttled", Subject.JOBS
-    """A task's jobs keep raising `Snooze` with `limit`, so they neither succeed nor fail."""
+    """A task's jobs have kept raising `Snooze` with `limit` for 15 minutes, or one job for 100 runs, so they neither succeed
+    nor fail. The check needs the history for this. Critical after 15 minutes without a success of the task."""
     BACKLOG = "backlog", Subject.JOBS
-    """A queue's backlog is growing."""
+    """A queue has more due jobs than at any time in the last 15 minutes, and the oldest has waited for two minutes. Always a
+    warning."""
     SEQUENCE = "sequence", Subject.JOBS
-    """A sequence stands still behind a job that failed."""
+    """A sequence stands still behind a job that failed. Critical if that job has halted the sequence."""
     STOPPED_SCHEDULE = "stopped-schedule", Subject.JOBS
-    """A schedule's later runs do not succeed, because one job hangs or holds its key."""
+    """A schedule's later runs do not succeed, because one job hangs or has held its key for an hour. Always critical."""
     STRANDED = "stranded", Subject.JOBS
-    """Followers are still cancelled, although the job that cancelled them has been retried."""
+    """Followers are still cancelled, although the job that cancelled them has been retried. Always a warning."""
     TENANT_NAMES = "tenant-names", Subject.JOBS
-    """Lasting keys or stored schedules are from before tenants were kept apart, so no tenant's call matches them."""
+    """Lasting keys or stored schedules are from before tenants were kept apart, so no tenant's call matches them. Always a
+    warning."""
     STUCK_QUEUE = "stuck-queue", Subject.HANG
-    """A queue has due jobs and live workers, but has not moved for five minutes."""
+    """A queue has due jobs and live workers, but has not moved for five minutes. Critical unless another queue's jobs are at
+    work in every slot."""
     LONG_RUNNING = "long-running", Subject.HANG
-    """A job has run far longer than its task usually does."""
+    """A job has run far longer than its task usually does. Always a warning."""
     IGNORED_CANCEL = "ignored-cancel", Subject.HANG
-    """A job was cancelled, but is still running."""
+    """A job was cancelled a minute ago, but is still running. Always a warning."""
 
 
 def kinds_about(*subjects: Subject) -> tuple[ProblemKind, ...]:
