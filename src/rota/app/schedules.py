@@ -33,7 +33,7 @@ from rota.stores.transactions import (
     run_steps,
     sync_adapter,
 )
-from rota.stores.transactions.deferred import DeferredCall
+from rota.stores.transactions.deferred import DeferredCall, after_commit_of
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.declaration.conversion import task_name
 from rota.tasks.schedules.stored import TaskOptions
@@ -143,7 +143,7 @@ class ScheduleEdit:
                     app._lazy_store.open_for_transaction(), adapter, change_steps(self._key, self._change, app.now())
                 )
         except (WrongDatabase, NotSupported):
-            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            after_commit = after_commit_of(adapter)
             if after_commit is None:
                 raise
         # A Django transaction in another database. The preview reports bad input while it can still roll back.

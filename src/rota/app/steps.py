@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from contextlib import AbstractContextManager, nullcontext, suppress
-from typing import Any
 
 from rota._utils.threads import in_new_thread
 from rota.app.together import Together
@@ -23,6 +22,7 @@ from rota.stores.transactions import (
     sync_adapter,
 )
 from rota.stores.transactions.adapter import Activity, AsyncConnectionAdapter
+from rota.stores.transactions.deferred import after_commit_of
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.app_protocol import App
 from rota.tasks.steps.methods import NewStep
@@ -120,7 +120,7 @@ class StepScope:
                     return False
                 step.joined(run_steps(store, adapter, self._prepared(store, step)))
                 return True
-        after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
+        after_commit = after_commit_of(adapter)
         self.is_elsewhere = after_commit is None
         if after_commit is None or activity is not Activity.WRITTEN:
             return False

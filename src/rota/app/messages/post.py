@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from hashlib import sha256
 from typing import assert_never
 
@@ -27,7 +26,7 @@ from rota.stores.fallback import check_options, extended
 from rota.stores.sql.messages import envelopes
 from rota.stores.sql.messages.inbox import post_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
-from rota.stores.transactions.deferred import DeferredCall
+from rota.stores.transactions.deferred import DeferredCall, after_commit_of
 from rota.stores.transactions.enqueue import remember
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -57,7 +56,7 @@ class Post:
                 result = run_steps(store, adapter, self._steps(adapter.system))
                 return self._joined(result, store, adapter.follow(in_test=self._in_test))
         except (WrongDatabase, NotSupported):
-            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            after_commit = after_commit_of(adapter)
             if after_commit is None:
                 raise
         # A Django transaction in another database. A refusal that is certain comes while it can still roll back.
@@ -125,7 +124,7 @@ class PostToKey:
                 delivery = run_steps(store, adapter, self._steps(adapter.system))
                 return self._joined(delivery, store, adapter.follow(in_test=self._observer is not None))
         except (WrongDatabase, NotSupported):
-            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            after_commit = after_commit_of(adapter)
             if after_commit is None:
                 raise
         # A Django transaction in another database.

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
-
 from rota._utils.ids import is_id
 from rota.app.client_protocol import ClientProtocol
 from rota.app.together import Together
@@ -18,7 +16,7 @@ from rota.stores.base.dialect import Steps
 from rota.stores.fallback import extended
 from rota.stores.sql.messages.signals import early_bytes_steps, signal_steps, wait_links_steps
 from rota.stores.transactions import WrongDatabase, arun_steps, async_adapter, needs_thread, run_steps, sync_adapter
-from rota.stores.transactions.deferred import DeferredCall
+from rota.stores.transactions.deferred import DeferredCall, after_commit_of
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Uncommitted
 from rota.tasks.job import not_found
@@ -60,7 +58,7 @@ class Signal:
                 self._remember(store, adapter.follow(in_test=self._in_test))
                 return is_first
         except (WrongDatabase, NotSupported):
-            after_commit: Callable[[Callable[[], object]], None] | None = getattr(adapter, "after_commit", None)
+            after_commit = after_commit_of(adapter)
             if after_commit is None:
                 raise
         # A Django transaction in another database. A refusal that is certain comes while it can still roll back.

@@ -167,3 +167,8 @@ def pending_inserts(adapter: object) -> list[DeferredInsert]:
     if pending is None:
         return []
     return [each for each in pending() if isinstance(each, DeferredInsert)]
+
+
+def after_commit_of(adapter: object) -> Callable[[Callable[[], object]], None] | None:
+    """Return the adapter's method that defers a call until the commit, or `None` if it cannot defer calls."""
+    return getattr(adapter, "after_commit", None)

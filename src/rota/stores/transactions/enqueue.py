@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable, Iterable
 from itertools import repeat
-from typing import Any
 
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
@@ -23,7 +22,7 @@ from rota.stores.transactions import (
     run_steps,
     sync_adapter,
 )
-from rota.stores.transactions.deferred import DeferredInsert
+from rota.stores.transactions.deferred import DeferredInsert, after_commit_of
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.stores.transactions.uncommitted import Observer, Uncommitted
 
@@ -50,7 +49,7 @@ def insert(
     try:
         return insert_through(opened, adapter, first, jobs, now, observer)
     except (WrongDatabase, NotSupported):
-        after_commit: Callable[[Callable[[], Any]], None] | None = getattr(adapter, "after_commit", None)
+        after_commit = after_commit_of(adapter)
         if after_commit is None:
             raise
     deferred = DeferredInsert(list(jobs), opened, adapter, now)
