@@ -17,7 +17,7 @@ from rota._utils.progress import no_progress
 from rota.admin import jobs
 from rota.admin.audit import Recorder, describe_change
 from rota.admin.dependencies.followers import Stranded, retry_with_followers, stranded_by
-from rota.admin.jobs import BATCH_SIZE, Guard, ProgressCallback, Step, Where
+from rota.admin.jobs import BATCH_SIZE, Guard, ProgressCallback, Step, Where, in_batches
 from rota.admin.search import ArgsMatcher, Search, SearchPage, args_contain, filter_of, search_jobs
 from rota.codec.values import brief
 from rota.errors import ConfigError
@@ -99,8 +99,7 @@ class BulkChange:
         If `only` is given, jobs in other states are left unchanged.
         """
         if not self.change.followers:
-            batches = (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
-            return [each for batch in batches for each in self._commit(partial(self._apply, batch, only), only)]
+            return [each for batch in in_batches(ids) for each in self._commit(partial(self._apply, batch, only), only)]
         change, seen_before = self.change, self.seen
         retry = partial(retry_with_followers, fresh=change.fresh, from_step=change.from_step, keep_signals=change.keep_signals)
         results, followers = retry(self.store, ids, self.now(), only, commit=self._commit)
@@ -155,7 +154,7 @@ class BulkChange:
         # they are edited last.
         if edit is not None and edit.delay is not None:
             self.change = replace(self.change, edit=replace(edit, run_at=began + edit.delay, delay=None))
-        batches: Iterable[list[str]] = [[row.id for row in page]]
+        batches: Iterable[Sequence[str]] = [[row.id for row in page]]
         # `resume` is the id below which an interrupted change must continue. Normally that is the oldest job of the page.
         resume = page[-1].id
         if ordered or jobs.order_matters(self.store, transition, page):

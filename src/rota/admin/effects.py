@@ -59,7 +59,7 @@ def effects_of(
     """Examine these jobs. With `partial` they are a sample, and the others may be in the `possible` states."""
     if transition is Transition.EDIT:
         return Effects(partial)
-    halting = sum(job.halt and job.state is State.FAILED for job in jobs)
+    halting = sum(job.halted for job in jobs)
     if transition is not Transition.RETRY:
         waiting = _waiting_followers(store, jobs)
         return Effects(partial or waiting >= _MAX_FOLLOWERS, followers=waiting, halting=halting)

@@ -23,7 +23,7 @@ from rota.errors import ConfigError, StoreError
 from rota.model import AFTER, FINAL, TRANSITIONS, Changed, Edit, Filter, JobRow, RepairProgress, State, Transition
 from rota.model.admin import Retention
 from rota.model.states import WAITING
-from rota.rules.options import MAX_INT32, check_name
+from rota.rules.options import check_name, check_page_size
 from rota.rules.steps.restarts import check_from_step
 from rota.stores.base import Store
 from rota.stores.base.admin import Repairable
@@ -84,8 +84,7 @@ def find(store: Store, which: Where, limit: int, before: str | None = None, queu
 
     Raises `ConfigError` if nothing matches because the queue is unknown. `queues` lists known queues besides the store's.
     """
-    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_INT32:
-        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_INT32}")
+    check_page_size(limit)
     if before is not None and not is_id(before):
         raise ConfigError(f"before={brief(before)}: pass the id of the last job of the previous page")
     rows = store.find(which, limit, before)
@@ -270,7 +269,7 @@ def retry_order(row: JobRow) -> tuple[int, int, str]:
     return 1, row.created_at, row.id
 
 
-def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[str]]:
+def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[Sequence[str]]:
     """Read all the jobs, and return their ids in batches, in the order in which to change them.
 
     A retry takes the jobs in `retry_order`. For other changes, a job comes before the jobs that it may wait for.
@@ -290,7 +289,11 @@ def in_order(transition: Transition, rows: Iterable[JobRow]) -> Iterator[list[st
             return 1, recency, row.id
         return 2, -recency, row.id
 
-    ids = [id for *_, id in sorted(map(sort_key, rows))]
+    return in_batches([id for *_, id in sorted(map(sort_key, rows))])
+
+
+def in_batches(ids: Sequence[str]) -> Iterator[Sequence[str]]:
+    """Split the ids into batches of at most `BATCH_SIZE`."""
     return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))
 
 

@@ -28,7 +28,7 @@ from rota.model.context_facts import OWNER
 from rota.model.queries import ScanStep, TextFilter
 from rota.model.states import WAITING
 from rota.rules.error_groups import error_text, is_group_id, is_in_group
-from rota.rules.options import check_flag, check_name
+from rota.rules.options import check_flag, check_name, check_page_size
 from rota.rules.search import Hidden, matches, parse_query
 from rota.rules.search_filter import text_filter
 from rota.stores.base import Feature, Store, supports
@@ -246,8 +246,7 @@ def search_jobs(
     >>> [job.args for job in page.jobs], page.scanned, page.before
     (['{"name":"Ada"}'], 2, None)
     """
-    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_PAGE:
-        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_PAGE}")
+    check_page_size(limit, MAX_PAGE)
     scan = _Scan(store, search, before, match_args, now, redactor, oldest_first)
     jobs = list(islice(scan.matches(first_batch=limit + 1), limit))
     if len(jobs) < limit:

@@ -375,6 +375,12 @@ def check_attempts(count: int) -> int:
     return int(count)
 
 
+def check_page_size(limit: int, most: int = MAX_INT32) -> None:
+    """Validate the `limit` argument of a listing."""
+    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= most:
+        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {most}")
+
+
 def check_priority(priority: int) -> int:
     """Validate and return a priority, which is a 32-bit integer."""
     if isinstance(priority, bool) or not isinstance(priority, int) or abs(priority) > MAX_INT32:

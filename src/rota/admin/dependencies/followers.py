@@ -12,7 +12,7 @@ from msgspec import Struct
 
 from rota._utils.clock import Micros, monotonic
 from rota._utils.ids import is_id
-from rota.admin.jobs import BATCH_SIZE, change, retry_order
+from rota.admin.jobs import BATCH_SIZE, change, in_batches, retry_order
 from rota.admin.steps.restarts import check_step
 from rota.model import FINAL, UNFINISHED, Changed, JobRow, State, Transition
 from rota.model.legacy_causes import cancelled_by
@@ -172,7 +172,7 @@ def cancelled_followers(
     blamed: dict[str, str | None] = {}
     level = [id for id in edges if is_id(id)]
     while level:
-        parents = [id for batch in _batches(level) for id in extended(store).followed(batch)]
+        parents = [id for batch in in_batches(level) for id in extended(store).followed(batch)]
         level = []
         for parent in parents:
             for page in _follower_pages(extended(store), parent):
@@ -253,7 +253,7 @@ def _restarted(changed: Iterable[Changed]) -> list[str]:
 
 
 def _rows(store: Store, ids: Iterable[str]) -> Iterator[JobRow]:
-    return (row for batch in _batches([id for id in ids if is_id(id)]) for row in previews(store).get(batch))
+    return (row for batch in in_batches([id for id in ids if is_id(id)]) for row in previews(store).get(batch))
 
 
 def _settle(store: Store, now: Micros | None) -> None:
@@ -271,7 +271,3 @@ def _follower_pages(flows: WorkflowStore, parent: str) -> Iterator[list[str]]:
     while page:
         yield page
         page = flows.followers(parent, BATCH_SIZE, page[-1]) if len(page) == BATCH_SIZE else []
-
-
-def _batches(ids: list[str]) -> Iterator[list[str]]:
-    return (ids[at : at + BATCH_SIZE] for at in range(0, len(ids), BATCH_SIZE))

@@ -21,7 +21,7 @@ from rota.rules.limits import Declared
 from rota.rules.limits.key_text import sized_key, spellings
 from rota.rules.limits.sizes import Rate, Size, read_concurrency, read_size
 from rota.rules.limits.status import LimitStatus, limit_status
-from rota.rules.options import check_name
+from rota.rules.options import check_name, check_page_size
 from rota.stores.base import Store
 from rota.stores.fallback import extended
 from rota.tasks.limits.registry import LimitRegistry
@@ -92,8 +92,7 @@ def limit_jobs(store: Store, name: str, key: str = "", limit: int = 20) -> Limit
     check_name("limit", name)
     if not isinstance(key, str) or "\0" in key or key.encode(errors="ignore").decode() != key:
         raise ConfigError(f"key={brief(key)}: pass the key as `rota limits` lists it")
-    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= _MAX_JOBS:
-        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {_MAX_JOBS}")
+    check_page_size(limit, _MAX_JOBS)
     running, held = extended(store).permit_holders(name, key, limit), extended(store).held_jobs(name, key, limit)
     rows = {row.id: row for row in store.get([*running, *held])}
     return LimitJobs(

@@ -12,7 +12,7 @@ from rota.errors import ConfigError
 from rota.model import JobRow, State
 from rota.model.queries import Partial
 from rota.model.signal_waits import SignalWait
-from rota.rules.options import MAX_INT32
+from rota.rules.options import MAX_INT32, check_page_size
 from rota.rules.steps.names import SIGNAL, cancelled_waits, split_name
 from rota.stores.base import Store
 from rota.stores.fallback import extended
@@ -97,8 +97,7 @@ def summarize(store: Store) -> WaitSummary:
 
 def longest(store: Store, signal: str | None, limit: int) -> list[SignalWait]:
     """Return the longest waits, for any signal or for this one. It may read every scheduled job."""
-    if isinstance(limit, bool) or not isinstance(limit, int) or not 1 <= limit <= MAX_INT32:
-        raise ConfigError(f"limit={brief(limit)}: pass a whole number from 1 to {MAX_INT32}")
+    check_page_size(limit)
     check_signal_name(signal)
     if signal is None:
         waits = extended(store).signal_waits(limit)
