@@ -38,6 +38,10 @@ def waiting_record(jobs: Waiting | None) -> Record | None:
     return None if jobs is None else asdict(jobs)
 
 
+def counts_record(states: Mapping[State, int]) -> Record:
+    return {state.value: number for state, number in states.items()}
+
+
 def step_record(step: SavedStep) -> Record:
     return {
         "name": step.name,
@@ -110,7 +114,7 @@ def queue_record(queue: Queue) -> Record:
     pause = queue.pause
     return {
         "name": queue.name,
-        "states": {state.value: number for state, number in queue.states.items()},
+        "states": counts_record(queue.states),
         "jobs": queue.jobs,
         "oldest_run_at": iso_timestamp(queue.oldest),
         "paused": queue.paused,
@@ -188,7 +192,7 @@ def worker_record(row: WorkerRow) -> Record:
 
 def stats_record(stats: Stats) -> Record:
     return {
-        "states": {state.value: number for state, number in stats.states.items()},
+        "states": counts_record(stats.states),
         "counts": [
             {
                 "queue": count.queue,

@@ -11,6 +11,7 @@ import click
 from rota._utils.clock import SECOND, Duration, to_duration
 from rota._utils.spellings import warn_of_quantity
 from rota._utils.text import trim
+from rota.cli.repeats import Repeatable
 from rota.errors import ConfigError
 from rota.rules.options import check_name
 from rota.rules.times import parse_time
@@ -66,3 +67,12 @@ def timestamp(text: str) -> datetime:
         return parse_time(text)
     except ConfigError as error:
         raise click.BadParameter(str(error)) from None
+
+
+max_wait_option = click.option(
+    "--max-wait",
+    cls=Repeatable,
+    callback=wait_limits,
+    metavar="[QUEUE=]DURATION",
+    help="Report due jobs that have waited longer than this, such as 5m or reports=2h. Can be repeated.",
+)

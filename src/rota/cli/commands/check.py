@@ -20,8 +20,7 @@ from rota.cli.loader.options import app_or_url_options, current_time, open_exist
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import wrap_text
-from rota.cli.params import duration, wait_limits
-from rota.cli.repeats import Repeatable
+from rota.cli.params import duration, max_wait_option
 from rota.errors import RotaError
 
 STORE_TIMEOUT = 10.0
@@ -32,13 +31,7 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
 
 
 @click.command(context_settings={"allow_extra_args": True})
-@click.option(
-    "--max-wait",
-    cls=Repeatable,
-    callback=wait_limits,
-    metavar="[QUEUE=]DURATION",
-    help="Report due jobs that have waited longer than this, such as 5m or reports=2h. Can be repeated.",
-)
+@max_wait_option
 @click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
 @click.option(
     "--jobs",

@@ -13,8 +13,7 @@ from rota._utils.os_signals import stop_on_terminate
 from rota.admin.health.problems.kinds import NAMES
 from rota.app import Rota
 from rota.cli.loader.options import app_or_url_options, open_app, open_stores, require_store, store_option, target_arguments
-from rota.cli.params import wait_limits
-from rota.cli.repeats import Repeatable
+from rota.cli.params import max_wait_option
 from rota.codec.text import visible
 from rota.errors import ConfigError, DriverMissing, StoreUnavailable
 
@@ -29,13 +28,7 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 @click.option("--allowed-host", multiple=True, metavar="NAME", help="A host name of the dashboard. Can be repeated.")
 @click.option("--trusted-origin", multiple=True, metavar="URL", help="Its origin, if a proxy hides it. Can be repeated.")
 @click.option("--redact", multiple=True, metavar="WORD", help="Also hide values whose key contains this. Can be repeated.")
-@click.option(
-    "--max-wait",
-    cls=Repeatable,
-    callback=wait_limits,
-    metavar="[QUEUE=]DURATION",
-    help="Report due jobs that have waited longer than this, such as 5m or reports=2h. Can be repeated.",
-)
+@max_wait_option
 @click.option(
     "--ignore",
     type=click.Choice(NAMES, case_sensitive=False),

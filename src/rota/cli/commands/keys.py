@@ -9,7 +9,7 @@ from rota.admin.records import iso_timestamp, key_record
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import json_option, write_json
+from rota.cli.output.json import json_option, wants_json, write_json
 from rota.cli.output.tables import Column, name_column, write_table
 from rota.stores.previews import previews
 
@@ -83,7 +83,7 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
         audit(app, "release", f"released the key {shown!r} of task {task!r}", ids=[released.job], jobs=0)
     row = holder_of(previews(app.store), task, app._client.stored_key(key) or key)
     holder = None if row is None else row.id
-    if as_json or (ctx.parent is not None and ctx.parent.params["as_json"]):
+    if wants_json(ctx, as_json):
         write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})
         return
     echo(f"{task} has no lasting key {shown!r}" if released is None else f"released the key {shown!r} of {task}")

@@ -9,15 +9,14 @@ import click
 
 from rota._utils.formats import plural
 from rota.admin import transfer
-from rota.admin.records import Record, iso_timestamp
+from rota.admin.records import Record, counts_record, iso_timestamp
 from rota.admin.transfer import Stage, TransferResult
 from rota.app import Rota
 from rota.cli.audit import audit
-from rota.cli.output.console import echo
+from rota.cli.output.console import confirm, echo
 from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import json_option, write_json
 from rota.cli.output.progress import progress
-from rota.codec.text import visible
 from rota.errors import StoreUnavailable
 from rota.model import State, TransferLock
 
@@ -100,7 +99,7 @@ def _record(result: TransferResult) -> Record:
     return {
         "from": result.source,
         "to": result.target,
-        "jobs": _counts_record(result.states),
+        "jobs": counts_record(result.states),
         "total": result.total,
         "attempts": result.attempts,
         "keys": result.keys,
@@ -113,22 +112,16 @@ def _record(result: TransferResult) -> Record:
 def _print_dry_run(states: dict[State, int], as_json: bool) -> None:
     total = sum(states.values())
     if as_json:
-        write_json({"dry_run": True, "jobs": _counts_record(states), "total": total})
+        write_json({"dry_run": True, "jobs": counts_record(states), "total": total})
     else:
         echo(f"would move {plural(total)}" + (f" ({format_state_counts(states)})" if total else ""))
-
-
-def _counts_record(states: dict[State, int]) -> Record:
-    return {state.value: number for state, number in states.items()}
 
 
 def _reopen(source: str, yes: bool, as_json: bool) -> None:
     lock = transfer.left(source)
     if lock.done and not yes:
         question = f"All jobs of {lock.source} are in {lock.target}, where they may have run. Let them run here too?"
-        if not click.confirm(visible(question)):
-            echo("nothing was changed")
-            raise click.exceptions.Exit(1)
+        confirm(question)
     transfer.reopen(source, lock)
     if as_json:
         write_json(_reopen_record(lock))

@@ -12,6 +12,7 @@ from rota._utils.clock import Micros
 from rota._utils.formats import plural
 from rota.admin import jobs, retention
 from rota.admin.jobs import BATCH_SIZE
+from rota.admin.records import counts_record
 from rota.app import Rota
 from rota.cli.audit import recording
 from rota.cli.interrupts import interruptible
@@ -100,7 +101,7 @@ def _prune_limit_partitions(app: Rota) -> None:
 def _print_result(counts: dict[State, int], dry_run: bool, as_json: bool) -> None:
     total = sum(counts.values())
     if as_json:
-        write_json({"dry_run": dry_run, "jobs": {state.value: number for state, number in counts.items()}, "total": total})
+        write_json({"dry_run": dry_run, "jobs": counts_record(counts), "total": total})
     elif not total:
         echo("no finished job is old enough")
     else:

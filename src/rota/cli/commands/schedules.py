@@ -19,7 +19,7 @@ from rota.cli.audit import audit
 from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
-from rota.cli.output.json import json_option, write_json
+from rota.cli.output.json import json_option, wants_json, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.codec import encode_untyped
@@ -268,7 +268,7 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
         audit(
             app, "run", f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r} as job {job.id}", ids=[job.id]
         )
-    if _wants_json(ctx, as_json):
+    if wants_json(ctx, as_json):
         write_json(enqueued_record(job))
     else:
         echo(job.id)
@@ -318,7 +318,7 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
         echo(f"rota: {warning}", err=True)
     key = schedule.task, schedule.name
     pause = pauses_by(app.store, [key]).get(key) if schedule.status == "paused" else None
-    if _wants_json(ctx, as_json):
+    if wants_json(ctx, as_json):
         write_json(schedule_record(schedule, states) | {"paused_by": pause and pause.user})
         return
     source = "stored" if schedule.stored else "declared in code"
@@ -340,14 +340,10 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
 
 
 def _report(ctx: click.Context, task: str, name: str, changed: bool, text: str, as_json: bool) -> None:
-    if _wants_json(ctx, as_json):
+    if wants_json(ctx, as_json):
         write_json({"task": task, "name": name, "changed": changed})
     else:
         echo(f"schedule {name} of {task} {text}")
-
-
-def _wants_json(ctx: click.Context, as_json: bool) -> bool:
-    return as_json or (ctx.parent is not None and ctx.parent.params["as_json"])
 
 
 def _cells(schedule: Schedule, states: Mapping[str, State], now: Micros) -> dict[str, Cell | str]:

@@ -14,17 +14,9 @@ from rich.text import Text
 
 from rota.cli.demo.run import Frame, describe
 from rota.cli.demo.verify import Check
+from rota.cli.output.humanize import COLOURS
 from rota.model import State
 
-STYLES = {
-    State.SCHEDULED: "cyan",
-    State.QUEUED: "blue",
-    State.HELD: "magenta",
-    State.RUNNING: "yellow",
-    State.SUCCEEDED: "green",
-    State.FAILED: "red",
-    State.CANCELLED: "bright_black",
-}
 _MAX_EVENTS = 12
 
 
@@ -110,7 +102,7 @@ class TerminalDisplay:
             if state is State.HELD and not number:
                 continue
             length = 0 if not number else max(1, round(bar_width * number / largest))
-            rows.add_row(Text(state, STYLES[state]), Text(str(number), "bold"), Text(self._block * length, STYLES[state]))
+            rows.add_row(Text(state, COLOURS[state]), Text(str(number), "bold"), Text(self._block * length, COLOURS[state]))
         return Panel(rows, title="jobs", title_align="left", border_style="bright_black", height=9)
 
     def _workers(self, frame: Frame) -> RenderableType:

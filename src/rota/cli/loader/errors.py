@@ -14,22 +14,21 @@ import click
 _LOADER_FRAMES = (f"{Path(__file__).parents[1]}{os.sep}", "<frozen importlib", importlib.__file__)
 
 
-class AppNotFound(click.ClickException):
+class _LoaderError(click.ClickException):
+    def show(self, file: Any = None) -> None:
+        click.echo(f"rota: {self.message}", file=file, err=file is None)
+
+
+class AppNotFound(_LoaderError):
     """The app was not found. The message says where Rota looked."""
 
     exit_code = 2
 
-    def show(self, file: Any = None) -> None:
-        click.echo(f"rota: {self.message}", file=file, err=file is None)
 
-
-class AppLoadError(click.ClickException):
+class AppLoadError(_LoaderError):
     """The app's own code raised an exception, whose traceback has been printed."""
 
     exit_code = 1
-
-    def show(self, file: Any = None) -> None:
-        click.echo(f"rota: {self.message}", file=file, err=file is None)
 
 
 def raise_app_error(summary: str, error: BaseException) -> NoReturn:

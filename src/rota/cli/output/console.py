@@ -29,3 +29,10 @@ def echo(*parts: str, err: bool = False) -> None:
         text = "".join(part if isinstance(part, Styled) else visible(part) for part in parts)
         # Pass the stream explicitly: otherwise click writes UTF-8 to a stream that declares ASCII.
         click.echo(text, file=stream)
+
+
+def confirm(question: str) -> None:
+    """Ask the question, and exit with status 1 unless the user agrees."""
+    if not click.confirm(visible(question)):
+        echo("nothing was changed")
+        raise click.exceptions.Exit(1)

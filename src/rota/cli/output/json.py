@@ -18,3 +18,8 @@ def write_json(record: Mapping[str, Any]) -> None:
     """Print a JSON document to stdout, in UTF-8 regardless of the locale."""
     text = json_visible(json.dumps(record, indent=2, ensure_ascii=False))
     click.echo(text.encode() if hasattr(sys.stdout, "buffer") else text)  # `call_command` may capture it in a StringIO
+
+
+def wants_json(ctx: click.Context, as_json: bool) -> bool:
+    """Return whether `--json` was passed to this subcommand or to its group."""
+    return as_json or (ctx.parent is not None and ctx.parent.params["as_json"])

@@ -9,7 +9,6 @@ from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 from functools import partial
 
-import click
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
@@ -20,17 +19,17 @@ from rota.admin.counts import all_counts
 from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.failures import groups_among
 from rota.admin.jobs import BATCH_SIZE, Where, dismiss_pruned, find_all
-from rota.admin.records import changed_record, iso_timestamp
+from rota.admin.records import changed_record, counts_record, iso_timestamp
 from rota.admin.search import Search, all_matches, oldest_enqueued
 from rota.app import Rota
 from rota.cli.audit import recording
 from rota.cli.commands.jobs.failures import print_errors
 from rota.cli.interrupts import interruptible
 from rota.cli.loader.options import current_time
-from rota.cli.output.console import echo
+from rota.cli.output.console import confirm, echo
 from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import write_json
-from rota.codec.text import one_line, visible
+from rota.codec.text import one_line
 from rota.model import TRANSITIONS, Changed, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
@@ -143,15 +142,9 @@ def preview_followers(app: Rota, jobs: Mapping[str, State], as_json: bool) -> No
 def print_counts(transition: Transition, counts: dict[State, int], as_json: bool) -> None:
     total = sum(counts.values())
     if as_json:
-        write_json({"dry_run": True, "jobs": {state.value: each for state, each in counts.items()}, "total": total})
+        write_json({"dry_run": True, "jobs": counts_record(counts), "total": total})
     else:
         echo(f"would {transition} {plural(total)} ({format_state_counts(counts)})" if total else "no matching jobs")
-
-
-def confirm(question: str) -> None:
-    if not click.confirm(visible(question)):
-        echo("nothing was changed")
-        raise click.exceptions.Exit(1)
 
 
 def _show_errors(app: Rota, search: Search, before: str | None) -> None:

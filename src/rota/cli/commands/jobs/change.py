@@ -27,7 +27,6 @@ from rota.app import Rota
 from rota.cli.commands.jobs.bulk import (
     BulkOptions,
     bulk_change,
-    confirm,
     json_if_stopped,
     preview_followers,
     print_json,
@@ -43,7 +42,7 @@ from rota.cli.commands.jobs.filters import (
     search_of,
 )
 from rota.cli.loader.options import app_or_url_options, open_existing_app
-from rota.cli.output.console import echo
+from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
 from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, Transition

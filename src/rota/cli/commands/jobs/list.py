@@ -139,7 +139,7 @@ def jobs(
         before and resolve_id(app, before),
     )
     which = where(filters["status"], filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
-    rows = find(store, which, limit, None if next_first else before, {each.options.queue for each in app.tasks.values()})
+    rows = find(store, which, limit, None if next_first else before, app._queues())
     if not next_first and (needs_search(filters) or oldest_first):
         wanted = search_of(app, filters)
         found = all_matches(store, wanted, before=before, now=app.now(), redactor=app._redactor(), oldest_first=oldest_first)

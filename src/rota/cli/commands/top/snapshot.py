@@ -77,7 +77,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
     now = current_time(app)
     unfinished, workers, pauses = unfinished_by_queue(store, now), store.workers(), store.pauses()
     throughput = store.flow(int(window * SECOND), app.now())
-    known = {task.options.queue for task in app.tasks.values()}
+    known = app._queues()
     in_flight = _in_flight(unfinished)
     limits = list_limits(app.store, app._limit_registry, app.now(), stored=holding_partitions(app.store))
     return Snapshot(
