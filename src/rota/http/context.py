@@ -42,6 +42,11 @@ class Context:
     poller: Poller
     link: SignedLink | None = None
 
+    @property
+    def content_type(self) -> str:
+        """The media type of the request's body, in lower case and without parameters."""
+        return self.request.headers.get("content-type", "").partition(";")[0].strip().lower()
+
     def require(self, action: Action, task: str | None = None) -> None:
         if not self.grant.allows(action, task):
             raise HttpError(403, f"you may not {action}{'' if task is None else f' jobs of {task}'}")

@@ -86,8 +86,7 @@ def requested_task(context: Context) -> AnyTask:
     context.require("enqueue", name)
     if (task := context.app.tasks.get(name)) is None:
         raise HttpError(404, f"no task is named {name!r}")
-    kind = context.request.headers.get("content-type", "").partition(";")[0].strip().lower()
-    if kind != "application/json":
+    if context.content_type != "application/json":
         raise HttpError(415, "send the body as JSON, with the header Content-Type: application/json")
     return task
 

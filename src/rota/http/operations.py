@@ -121,7 +121,7 @@ _SIGNAL = _operation(
     {200: _json("Whether the signal was sent.", record(id=TEXT, name=TEXT, sent=BOOLEAN, late=BOOLEAN))},
     (400, 404, 409, 413, 415, 422),
     [_ID, _parameter("path", "name", NAME, "The signal's name.")],
-) | {"requestBody": {"description": "The value. An empty body is null.", "content": {"application/json": {"schema": ANY}}}}
+) | {"requestBody": _json("The value. An empty body is null.", ANY)}
 _POST = _operation(
     "post_message",
     "Post a message to a job",

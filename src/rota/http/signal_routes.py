@@ -30,7 +30,7 @@ async def send(context: Context) -> Response:
     id, name = (await context.job("signal")).id, check_name("signal", context.request.path_params["name"])
     if context.link is not None and context.link.value is not None:
         return await run_in_threadpool(_send, context, id, name, "application/json", context.link.value)
-    return await run_in_threadpool(_send, context, id, name, _content_type(context), await context.body())
+    return await run_in_threadpool(_send, context, id, name, context.content_type, await context.body())
 
 
 async def post(context: Context) -> Response:
@@ -39,7 +39,7 @@ async def post(context: Context) -> Response:
 
 
 def _post(context: Context, id: str, name: str, message_id: str | None, body: bytes) -> Response:
-    text, value = _read(_content_type(context), body)
+    text, value = _read(context.content_type, body)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
     refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
@@ -61,10 +61,6 @@ def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Respo
     if sent or late:
         context.audit("signal", f"sent the signal {name!r} to job {id}", [id])
     return respond({"id": id, "name": name, "sent": sent, "late": late})
-
-
-def _content_type(context: Context) -> str:
-    return context.request.headers.get("content-type", "").partition(";")[0].strip().lower()
 
 
 def _read(kind: str, body: bytes) -> tuple[str, object]:

@@ -105,7 +105,7 @@ def queue_rows(page: Page) -> list[QueueRow]:
     for finished in page.all_counts:
         if finished.state is State.FAILED:
             failing[finished.queue] += finished.jobs
-    names = {*counts, *failing, *pauses, *recent, *(task.options.queue for task in page.app.tasks.values())}
+    names = {*counts, *failing, *pauses, *recent, *page.app._queues()}
     names.update(name for worker in page.workers for name in worker.queues or ())
     rows = [
         QueueRow(

@@ -154,7 +154,7 @@ def _done(page: Page, action: str, verb: str, task: str, name: str, target: str 
 def _render_form(
     page: Page, values: Mapping[str, str], problem: str | None = None, preview: Schedule | None = None
 ) -> Response:
-    tasks = sorted({*page.app.tasks, *(task for worker in page.workers for task in worker.tasks)})
+    tasks = sorted(page.declared_tasks)
     return page.render(
         "schedule_form.html",
         live=False,
