@@ -28,6 +28,7 @@ from rota.rules.tenants import named_tenant, scoped_name
 from rota.tasks.declaration.conversion import ForeignTask, as_task
 from rota.tasks.dependencies.calls import job_with_outputs
 from rota.tasks.dependencies.outputs import Output
+from rota.tasks.job_record import iso_timestamp
 from rota.tasks.named_task import NamedTask
 from rota.tasks.task import CALL_OPTIONS, BoundTask, Task
 from rota.testing.assertions.dependencies import LinkedRow, OutputOf, after_option, output_for, parents_of, with_outputs
@@ -180,13 +181,13 @@ class Expected:
     def _expected_option(self, name: str) -> object:
         match self._stored_as(name):
             case "expires_at":
-                return _timestamp(self.options.expires_at)
+                return iso_timestamp(self.options.expires_at)
             case "expires" | "max_delay" | "timeout":
                 return _seconds(getattr(self.options, name))
             case "delay":
                 return self.options.delay / SECOND
             case "run_at":
-                return _timestamp(self.options.run_at)
+                return iso_timestamp(self.options.run_at)
             case "key_until":
                 return _until(self.options.key_waiting or self.options.replace, self.options.key_for)
             case "after":
@@ -233,7 +234,7 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
         case "expires":
             return True, _seconds(row.expires_at, row.earliest)
         case "expires_at":
-            return True, _timestamp(row.expires_at)
+            return True, iso_timestamp(row.expires_at)
         case "replace":
             return True, row.replaced is not None
         case "timeout":
@@ -254,10 +255,6 @@ def _enqueued_option(name: str, row: JobRow) -> tuple[bool, object]:
 
 def _seconds(micros: int | None, since: int = 0) -> float | None:
     return None if micros is None else (micros - since) / SECOND
-
-
-def _timestamp(micros: int | None) -> str | None:
-    return None if micros is None else to_datetime(micros).isoformat()
 
 
 def _in_first_claim(row: JobRow) -> bool:
