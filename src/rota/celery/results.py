@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import math
+import time
 from collections.abc import Callable, Collection, Sequence
-from typing import Any
+from contextvars import ContextVar
+from itertools import islice
+from typing import Any, NamedTuple
 
-from celery import states
+from celery import exceptions, states
 from celery.backends.base import KeyValueStoreBackend
 from celery.result import ResultSet
 from kombu.utils.encoding import bytes_to_str, ensure_bytes
@@ -16,6 +20,20 @@ from rota.stores import open_store
 from rota.stores.base.key_values import KeyValues
 
 _OnMessage = Callable[[dict[str, Any]], object]
+_OnInterval = Callable[[], object] | None
+_INTERVAL = 0.5
+"""Celery's default for the seconds between polls."""
+
+
+class _Part(NamedTuple):
+    """A part of a chord that has been counted, and that Celery is now told of."""
+
+    counter: bytes
+    number: int
+    is_last: bool
+
+
+_part: ContextVar[_Part | None] = ContextVar("rota_chord_part", default=None)
 
 
 class Backend(KeyValueStoreBackend):  # type: ignore[misc]
@@ -48,11 +66,23 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         self._values.delete(bytes_to_str(key))
 
     def incr(self, key: bytes) -> int:
+        if (part := _part.get()) and part.counter == key:
+            return part.number
         return self._values.increment(bytes_to_str(key))
 
     def expire(self, key: bytes, value: float | None) -> None:
         if value:
             self._values.expire(bytes_to_str(key), value)
+
+    def wait_for(
+        self,
+        task_id: str,
+        timeout: float | None = None,
+        interval: float = _INTERVAL,
+        no_ack: bool = True,
+        on_interval: _OnInterval = None,
+    ) -> Any:
+        return super().wait_for(task_id, timeout, 0, no_ack, _pausing(timeout, interval, on_interval))
 
     def wait_for_pending(self, result: Any, *args: Any, on_message: _OnMessage | None = None, **options: Any) -> Any:
         if on_message is not None:
@@ -61,12 +91,18 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
             on_message(self.wait_for(result.id, *args, on_interval=on_interval, **waits))
         return super().wait_for_pending(result, *args, **options)
 
-    def get_many(self, task_ids: Collection[str], *args: Any, **options: Any) -> Any:
+    def get_many(
+        self, task_ids: Collection[str], timeout: float | None = None, interval: float | None = None, *args: Any, **options: Any
+    ) -> Any:
         if (on_message := options.get("on_message")) is not None:
             options["on_interval"] = self._watching(list(task_ids), on_message, options.get("on_interval"))
-        return super().get_many(task_ids, *args, **options)
+        if not args and not options.get("max_iterations"):  # that limit counts on pauses of one length
+            options["on_interval"] = _pausing(timeout, interval, options.get("on_interval"))
+            interval = 0
+        # Before Celery 5.7, the loop pauses once more after the last result.
+        return islice(super().get_many(task_ids, timeout, interval, *args, **options), len(set(task_ids)))
 
-    def _watching(self, ids: Sequence[str], on_message: _OnMessage, then: Callable[[], object] | None) -> Callable[[], None]:
+    def _watching(self, ids: Sequence[str], on_message: _OnMessage, then: _OnInterval) -> Callable[[], None]:
         """Return a function that passes each new state of an unfinished task to `on_message`."""
         seen: dict[str, bytes] = {}
 
@@ -84,17 +120,32 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def _apply_chord_incr(self, header_result_args: Any, body: Any, **kwargs: Any) -> None:
         """Count the tasks of nested groups too. Each reports its own end, but Celery expects one report for such a group."""
         group, results = header_result_args
-        if any(isinstance(each, ResultSet) for each in results):
-            self._save_size(group, _size(results))
+        self._save_size(group, _size(results))
         super()._apply_chord_incr(header_result_args, body, **kwargs)
 
     def on_chord_part_return(self, request: Any, state: str, result: Any, **kwargs: Any) -> None:
         if request.id and self.get_state(request.id) != state:
             self.store_result(request.id, result, state, request=request)  # the body needs it despite `ignore_result`
-        if request.group and (size := self.get(self.get_key_for_chord(request.group, ".size"))) is not None:
-            request.chord["chord_size"] = int(size)
-            self._save_size(request.group, int(size))  # it must last as long as the count
-        super().on_chord_part_return(request, state, result, **kwargs)
+        if not request.group or (saved := self.get(size_key := self.get_key_for_chord(request.group, ".size"))) is None:
+            super().on_chord_part_return(request, state, result, **kwargs)
+            return
+        size = request.chord["chord_size"] = int(saved)
+        self._save_size(request.group, size)  # it must last as long as the count
+        # Celery loads the ids of all parts before it counts one. Counting first shows whether it will need them.
+        counter = self.get_key_for_chord(request.group)
+        number = self.incr(counter)
+        token = _part.set(_Part(counter, number, is_last=number >= size))
+        try:
+            super().on_chord_part_return(request, state, result, **kwargs)
+        finally:
+            _part.reset(token)
+        if number == size:
+            self.delete(size_key)
+
+    def restore_group(self, group_id: str, cache: bool = True) -> Any:
+        if (part := _part.get()) and not part.is_last:
+            return self.app.GroupResult(group_id, [])
+        return super().restore_group(group_id, cache)
 
     def _save_size(self, group: str, size: int) -> None:
         keep = getattr(self, "chord_expires", self.expires)  # new in Celery 5.7
@@ -110,3 +161,25 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
 def _size(results: Any) -> int:
     return sum(_size(each.results) if isinstance(each, ResultSet) else 1 for each in results)
+
+
+def _pausing(timeout: float | None, interval: float | None, first: _OnInterval) -> Callable[[], None]:
+    """Return an `on_interval` for Celery's polling loops that calls `first`, and then pauses or times out in their place.
+
+    The pauses double, so that five more polls fall within the first `interval`. A quick task's result is then not late.
+    """
+    longest = _INTERVAL if interval is None else interval
+    limit = timeout or math.inf  # Celery decides what 0 means
+    waited = 0.0
+
+    def pause() -> None:
+        nonlocal waited
+        if first is not None:
+            first()
+        if waited >= limit:
+            raise exceptions.TimeoutError("The operation timed out.")
+        seconds = min(waited or longest / 32, longest)
+        time.sleep(min(seconds, limit - waited))
+        waited += seconds
+
+    return pause

@@ -20,6 +20,7 @@ from celery.app.task import Context
 from celery.bin.worker import worker as celerys_worker
 from celery.bootsteps import ConsumerStep, StartStopStep
 from celery.exceptions import ChordError, InvalidTaskError, NotRegistered, TaskRevokedError, TimeLimitExceeded, WorkerLostError
+from celery.exceptions import TimeoutError as CeleryTimeoutError
 from celery.schedules import crontab
 from celery_singleton import Singleton
 from kombu import Exchange, Producer, Queue
@@ -317,6 +318,16 @@ def test_an_expired_task_is_revoked(worker):
     assert ended(result).status == "cancelled"
 
 
+def test_revoked_and_expired_tasks_do_not_use_up_a_rate_limit(worker):
+    app.control.revoke(revoked := str(uuid4()))
+    shop.daily.apply_async(task_id=revoked)
+    shop.daily.apply_async(expires=datetime(2020, 1, 1, tzinfo=UTC))
+    first, second = shop.daily.delay(), shop.daily.delay()
+    get(first)
+    eventually(lambda: jobs_of(second)[0].status == "held")
+    jobs_of(second)[0].cancel()
+
+
 def test_terminate(worker):
     result = shop.sleep.apply_async([600], {"event": "to be killed"}, compression="zlib")
     eventually(lambda: "to be killed" in events())
@@ -425,6 +436,55 @@ def test_a_nested_chord_outlasts_result_expires(tmp_path, monkeypatch, chord_exp
         clock.now += pause
         own.backend.mark_as_done(id, id.upper(), request=Context(id=id, group="header", chord=dict(body, chord_size=2)))
     assert calls == [["A", ["B", "C"]]]
+
+
+@pytest.fixture
+def own(tmp_path):
+    """An application with a result backend of its own, whose tasks run in place."""
+    own = Celery(broker="memory://", backend=f"rota+sqlite:///{tmp_path}/results.db", set_as_current=False)
+    own.conf.update(task_always_eager=True, task_store_eager_result=True)
+    return own
+
+
+@pytest.mark.parametrize("in_group", [False, True])
+def test_waiting_polls_early_and_ends_with_the_result(own, monkeypatch, in_group):
+    pauses = []
+
+    def sleep(seconds):
+        pauses.append(seconds)
+        if sum(pauses) >= 96:
+            own.backend.mark_as_done("late", 1)
+
+    def wait(id, timeout):
+        pauses.clear()
+        result = own.ResultSet([own.AsyncResult(id)]) if in_group else own.AsyncResult(id)
+        return result.get(timeout, interval=32)
+
+    clock = SimpleNamespace(sleep=lambda seconds: seconds and sleep(seconds), time=time.time, monotonic=time.monotonic)
+    monkeypatch.setattr("rota.celery.results.time", clock)
+    monkeypatch.setattr("celery.backends.base.time", clock)
+    assert wait("late", None) == ([1] if in_group else 1)
+    assert pauses == [1, 1, 2, 4, 8, 16, 32, 32]
+    with pytest.raises(CeleryTimeoutError):
+        wait("never", 5)
+    assert pauses == [1, 1, 2, 1]
+
+
+def test_only_the_last_part_of_a_chord_loads_the_ids_of_all(own, monkeypatch):
+    calls, reads, mget = [], [], own.backend.mget
+    monkeypatch.setattr(own.backend, "mget", lambda keys: reads.extend(keys) or mget(keys))
+
+    @own.task(shared=False)
+    def collect(results):
+        calls.append(results)
+
+    body = collect.s()
+    own.backend.apply_chord(("header", [own.AsyncResult(id) for id in "abc"]), body)
+    for id in "cab":
+        own.backend.mark_as_done(id, id.upper(), request=Context(id=id, group="header", chord=dict(body)))
+    assert calls == [["A", "B", "C"]]
+    assert reads.count(own.backend.get_key_for_group("header")) == 1
+    assert [key for key, *_ in values_at(own.backend.url).dump() if "header" in key] == []
 
 
 def test_results_and_counts_follow_a_move_of_the_store(tmp_path):

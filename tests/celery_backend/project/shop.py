@@ -74,6 +74,11 @@ def metered(text):
     return text
 
 
+@app.task(rota={"rate": "1/d"})
+def daily():
+    pass
+
+
 @app.task
 def fail(message):
     raise ValueError(message)
