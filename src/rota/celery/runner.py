@@ -43,11 +43,12 @@ from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
-from rota.errors import StoreUnavailable
+from rota.errors import StoreError, StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
 from rota.execution.isolation import main as pool_process
 from rota.execution.isolation.child import ChildDied
 from rota.execution.isolation.main import Terminated
+from rota.execution.limits.start_times import refund_start
 from rota.model import Cause, Filter
 from rota.model.control import Suspend, find_job_control
 from rota.model.legacy_causes import cause_of
@@ -182,7 +183,10 @@ class Runner:
             warn(error, "tasks are snoozed, because their revocations and retries cannot be read")
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=redelivered)
+        attempt = cast(Attempt, attempt_of(job))
         if revoked or _has_expired(request):
+            with suppress(StoreError):  # the start time then stays unused
+                refund_start(attempt)
             with self._or_later(message, expired=not revoked):
                 end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
             self._forget_retry(job, State.CANCELLED)
@@ -194,7 +198,6 @@ class Runner:
             signals.task_received.send(sender=self.consumer, request=request)
         current = publisher.Running(self._url, message)
         publisher.running.set(current)
-        attempt = cast(Attempt, attempt_of(job))
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
         run = completion.Run(self._url, attempt, task, request.id, *limits)
         try:

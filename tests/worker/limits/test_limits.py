@@ -11,11 +11,13 @@ from itertools import pairwise
 
 import pytest
 
-from rota import Limit, Retry, Rota
+from rota import Limit, Retry, Rota, current_job
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
+from rota.execution.limits.start_times import refund_start
 from rota.model import ClaimRequest, State, WorkerRow
 from rota.stores.sql.channel import SqlChannel
+from rota.tasks.current_job import attempt_of
 from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker.timers import StartTimeout
@@ -144,7 +146,9 @@ def test_a_queue_whose_jobs_are_all_held_gets_its_turns(app: Rota) -> None:
 
 
 @pytest.mark.slow(unless="redis")
-def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota) -> None:
+def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())
+
     @app.task(rate="20/s")
     def spaced() -> None: ...
 
@@ -403,3 +407,21 @@ def test_quick_jobs_that_are_prefetched_and_slow_ones_together_keep_to_a_wide_li
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
     assert 20 <= crowd.most <= 40
     assert not any(room.running for room in app.store.rooms())
+
+
+def test_the_next_job_gets_a_refunded_start_time_without_a_poll(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())
+    may_refund = threading.Event()
+
+    @app.task(rate="1/h")
+    def send(is_revoked: bool) -> None:
+        if is_revoked:
+            may_refund.wait(PATIENCE)
+            refund_start(attempt_of(current_job()))
+
+    _, real, later = send.enqueue_many([(True,), (False,), (False,)])
+    with working(app, poll=3600):
+        eventually(lambda: later.refresh().status == "held" and app.workers()[0].asleep)
+        may_refund.set()
+        assert real.wait(PATIENCE).status == "succeeded"
+    assert later.refresh().status == "held"

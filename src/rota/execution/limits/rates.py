@@ -58,6 +58,11 @@ class Units(Struct, frozen=True):
     paid: Mapping[str, int] | None = None
     """What its call has paid, in place of the estimate."""
 
+    @property
+    def is_refunded(self) -> bool:
+        """Whether a rate has got back all that the attempt's claim paid."""
+        return self.paid is not None and 0 in self.paid.values()
+
 
 NO_UNITS = Units()
 

@@ -85,7 +85,7 @@ async def wait_for_start(attempt: PacedAttempt, *, blocking: bool, expires_at: f
     while attempt.stop is None:
         if expires_at is not None and attempt.reservation.start_at > max(expires_at, monotonic()):
             with suppress(StoreError):  # the start time then stays unused
-                await call_blocking(partial(_refund, attempt), in_place=blocking)
+                await call_blocking(partial(refund_start, attempt), in_place=blocking)
             return False
         await _sleep(attempt.reservation.start_at - monotonic(), blocking=blocking)
         if monotonic() <= attempt.reservation.start_by:
@@ -119,7 +119,7 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     partitions = [Partition(name, key) for name, key in missed.rates]
     costs = _costs_paid(attempt, limits)
     try:
-        _refund(attempt)
+        refund_start(attempt)
         sent = monotonic()
         reserve = partial(extended(store).reserve_starts, {job.id: partitions}, WithMargins(limits))
         reserved = reserve(costs={job.id: costs}) if costs else reserve()
@@ -135,10 +135,10 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     return True
 
 
-def _refund(attempt: PacedAttempt) -> None:
-    """Give an unused start time back to the attempt's rates, if the store can."""
-    reservation = attempt.reservation
-    assert reservation is not None
+def refund_start(attempt: PacedAttempt) -> None:
+    """Give an unused start time back to the attempt's rates, if it has one and the store can."""
+    if (reservation := attempt.reservation) is None:
+        return
     store, limits = _store_and_limits(attempt)
     if implements(store, "adjust_costs") and not reservation.is_used:
         costs = _costs_paid(attempt, limits)
