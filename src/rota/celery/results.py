@@ -87,8 +87,8 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def wait_for_pending(self, result: Any, *args: Any, on_message: _OnMessage | None = None, **options: Any) -> Any:
         if on_message is not None:
             waits = {name: options[name] for name in ("timeout", "interval") if name in options}
-            on_interval = self._watching([result.id], on_message, options.get("on_interval"))
-            on_message(self.wait_for(result.id, *args, on_interval=on_interval, **waits))
+            waits["on_interval"] = self._watching([result.id], on_message, options.get("on_interval"))
+            on_message(self.wait_for(result.id, *args, **waits))
         return super().wait_for_pending(result, *args, **options)
 
     def get_many(
