@@ -9,10 +9,11 @@ from bench import report
 from bench.contenders import CONTENDERS, ROOT
 from bench.figures import SMALLER_IS_BETTER, Results
 from bench.report import NOT_MEASURED, TITLES, table
-from bench.sections import HEADLINE, SECTIONS, Figure, Section
+from bench.sections import HEADLINE, ORDINARY, SECTIONS, UNTUNED, Figure, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
-ORDINARY_JOB = "The ordinary job has a Pydantic argument and logs a line; Celery, Dramatiq and the fastest others ran it."
+SAME_WORK = "Each library is tuned and runs the same ordinary job: a Pydantic argument and a log line."
+EVERYTHING_ON = "Untuned, adding a timeout, resource, kept result and INFO lines, Rota runs"
 
 INTRODUCTION = """\
 # Benchmarks
@@ -82,7 +83,17 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
                     row.append(report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    return f"{measured}\n\nOne worker, on {facts['machine']}. {ORDINARY_JOB}\n{_where_behind(rows)}".rstrip()
+    notes = [f"One worker, on {facts['machine']}.", _where_behind(rows), _ordinary_note(previous, section, results)]
+    return "\n".join([measured, "", *filter(None, notes)])
+
+
+def _ordinary_note(previous: str, section: Section, results: Results) -> str:
+    """Return the line that describes the ordinary job and gives Rota's untuned rates. Other sections keep it as it was."""
+    if ORDINARY not in section.compared:
+        return next((line for line in previous.splitlines() if line.startswith(SAME_WORK)), "")
+    cells = {TITLES[store]: report.cell(results, store, UNTUNED, "rota") for store in sorted(TITLES)}
+    rates = [f"{rate} ({store})" for store, rate in cells.items() if rate != NOT_MEASURED]
+    return f"{SAME_WORK} {EVERYTHING_ON} {_listed(rates)} per second." if rates else SAME_WORK
 
 
 def _where_behind(rows: list[list[str]]) -> str:
@@ -96,9 +107,12 @@ def _where_behind(rows: list[list[str]]) -> str:
         ]
         if stores:
             clauses.append(f"{heading.lower().removesuffix(' per second')} ({', '.join(stores)})")
-    if len(clauses) > 1:
-        clauses = [", ".join(clauses[:-1]), clauses[-1]]
-    return f"Rota is behind in {' and '.join(clauses)}." if clauses else ""
+    return f"Rota is behind in {_listed(clauses)}." if clauses else ""
+
+
+def _listed(items: list[str]) -> str:
+    *others, last = items
+    return f"{', '.join(others)} and {last}" if others else last
 
 
 def _is_behind(figure: Figure, rota_cell: str, other_cell: str) -> bool:

@@ -48,7 +48,8 @@ RATIO = "{:.2f}"
 MICROSECONDS = "{:,.0f} µs"
 BYTES = "{:,.0f} bytes"
 
-ORDINARY = Figure("Jobs per second", "ordinary")
+ORDINARY = Figure("Same work, tuned: jobs per second", "ordinary")
+UNTUNED = Figure("Untuned, everything on: jobs per second", "ordinary untuned")
 THROUGHPUT = Figure("Jobs per second", "throughput")
 ENQUEUE = Figure("Enqueues per second", "enqueue")
 LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
@@ -93,17 +94,25 @@ LARGE_READS = {
 SECTIONS = (
     Section(
         "An ordinary job",
-        "A job with a Pydantic model of ten lines as its argument, which logs one line. On Rota it also has a timeout, opens\n"
-        "a per-job resource and keeps its result. It is timed within a backlog.\n"
-        "Rota, Dramatiq and Celery run with their default settings and log at INFO: Rota and Dramatiq with one process of\n"
-        "eight threads, and Celery with two child processes. The others include each store's fastest at empty jobs.\n"
-        "They keep the tuned [settings below](#settings), and log only the job's own line.",
+        "A job in a backlog takes a Pydantic model of ten lines, and logs one line through a plain `StreamHandler`.\n"
+        "Every library does only this, with its [tuned settings](#settings). Rota has one slot.\n"
+        "The others include each store's fastest at empty jobs.\n"
+        "In the second table, *everything on* adds a timeout, a per-job resource, a kept result, and Rota's own handler\n"
+        "and INFO lines.",
         "ordinary",
         compared=(
             ORDINARY,
             Figure("Worker's CPU time per job", "ordinary worker", MICROSECONDS),
             Figure("CPU time per enqueue", "ordinary enqueue", MICROSECONDS),
         ),
+        rota_only=(
+            UNTUNED,
+            Figure("Untuned, everything on: worker's CPU time", "ordinary untuned worker", MICROSECONDS),
+            Figure("Untuned, everything on: enqueue's CPU time", "ordinary untuned enqueue", MICROSECONDS),
+            Figure("Same work, `StreamHandler`: jobs per second", "ordinary stream handler"),
+            Figure("Same work, Rota's handler: jobs per second", "ordinary rota handler"),
+        ),
+        unit="Rota alone, eight slots",
     ),
     Section(
         "Throughput",

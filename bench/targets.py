@@ -100,16 +100,7 @@ SQLITE = (
 
 
 REDIS = (
-    Target(
-        "redis",
-        "Worker's CPU time for the ordinary job vs. Dramatiq",
-        "ordinary worker",
-        None,
-        0.25,
-        "ordinary worker",
-        "dramatiq",
-    ),
-    Target("redis", "CPU time of its enqueue vs. Dramatiq", "ordinary enqueue", None, 1.0, "ordinary enqueue", "dramatiq"),
+    Target("redis", "Ordinary enqueue's CPU time vs. Dramatiq", "ordinary enqueue", None, 1.0, "ordinary enqueue", "dramatiq"),
     bounded("redis", "CPU time of 24 idle workers vs. one", "herd", 4),
     against_best("redis", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     against_best("redis", "Enqueue rate, 32 coroutines, vs. the best other library", "enqueue async", 1.0),
@@ -157,6 +148,7 @@ def on_both_databases(store: str) -> tuple[Target, ...]:
 def on_all(store: str) -> tuple[Target, ...]:
     """Return the targets that apply to every store."""
     return (
+        against_best(store, "Ordinary jobs per second, same work, vs. the best other library", "ordinary", 1.0),
         against_best(store, "Throughput vs. the best other library", "throughput", 2.0),
         *(Target(store, "Share of the rate", figure, share, 1.01) for figure, share in RATE_SHARES.items()),
         *(Target(store, "Share of the ideal", figure, share) for figure, share in SHARES.items()),

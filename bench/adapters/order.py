@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import sys
 from datetime import UTC, datetime
 from decimal import Decimal
 
@@ -28,8 +29,8 @@ ORDER = Order(id=1, at=datetime.now(UTC), lines=[Line(sku=f"s{n}", price=Decimal
 
 
 def log_to_stderr() -> None:
-    """Write the job's log line also under a worker that configures no logging, or only for warnings."""
-    handler = logging.StreamHandler()
+    """Write the job's log line through the same plain handler, whatever logging the library's worker configures."""
+    handler = logging.StreamHandler(sys.__stderr__)  # some workers replace `sys.stderr` with a pipe or a logger
     handler.setFormatter(logging.Formatter("%(asctime)s %(levelname)s %(name)s %(message)s"))
     log.addHandler(handler)
     log.propagate = False

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import script
-from order import ORDER, Order, ship
+from order import ORDER, Order, log_to_stderr, ship
 from peer_celery import app, setup  # noqa: F401
+
+log_to_stderr()
 
 
 @app.task

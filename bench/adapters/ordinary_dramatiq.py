@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import dramatiq
 import script
-from order import ORDER, Order, ship
+from order import ORDER, Order, log_to_stderr, ship
 from peer_dramatiq import setup  # noqa: F401
+
+log_to_stderr()
 
 
 @dramatiq.actor

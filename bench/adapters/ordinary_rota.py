@@ -1,27 +1,23 @@
-"""The ordinary job on Rota: a Pydantic argument, a timeout, a per-job resource, a log line and a kept result."""
+"""The ordinary job on Rota: the Pydantic argument and the log line, without a result."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import os
 
 import script
-from order import ORDER, Order, ship
+from order import ORDER, Order, log_to_stderr, ship
 
 from rota import Rota
 
-app = Rota(script.url(), defaults={"timeout": "5m"})
+if os.environ.get("BENCH_HANDLER", "stream") == "stream":
+    log_to_stderr()
+
+app = Rota(script.url())
 
 
-@app.resource(per="job")
-def client() -> Iterator[int]:
-    yield 1
-
-
-@app.task(keep_result=True)
-def process(order: Order) -> int:
-    client.get()
+@app.task
+def process(order: Order) -> None:
     ship(order)
-    return order.id
 
 
 def setup() -> None:

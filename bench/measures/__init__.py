@@ -45,7 +45,7 @@ from bench.measures import (
 from bench.session import Measure
 
 MEASURES: tuple[Measure, ...] = (
-    ordinary.MEASURE,
+    *ordinary.MEASURES,
     *throughput.MEASURES,
     *enqueue.MEASURES,
     enqueue_floor.MEASURE,

@@ -19,6 +19,14 @@ THROUGHPUT = {
     ("sqlite", "a new figure", "rota"): [42],
 }
 LATENCY = {("sqlite", "latency call", name): [ms] for name, ms in (("rota", 2.0), ("huey", 50.0), ("slowq", 20.0))}
+ORDINARY = {
+    ("redis", "ordinary", "rota"): [6_000],
+    ("redis", "ordinary", "mayu"): [8_000],
+    ("redis", "ordinary untuned", "rota"): [2_500],
+    ("sqlite", "ordinary untuned", "rota"): [2_700],
+    ("redis", "ordinary stream handler", "rota"): [4_000],
+    ("redis", "ordinary rota handler", "rota"): [9_000],
+}
 
 
 @pytest.fixture
@@ -73,6 +81,28 @@ def test_the_readme_has_only_the_best_other_library_of_a_store(root: Path) -> No
     save(root, "ordinary", {("redis", "ordinary", name): [rate] for name, rate in rates.items()})
     rows = [line for line in (root / "README.md").read_text("utf-8").splitlines() if "Redis" in line]
     assert rows == ["| **Rota on Redis** | 3,000 |", "| Best other on Redis | 1,300 (dramatiq) |"]
+
+
+def test_the_untuned_job_is_compared_with_no_other_library(root: Path) -> None:
+    page = save(root, "ordinary", ORDINARY)
+    assert "| Store | Library | Same work, tuned: jobs per second |" in page
+    assert "| Redis | **Rota** | 6,000 |\n| Redis | mayu | 8,000 (0.75x) |\n" in page
+    assert "| Untuned, everything on: jobs per second | 2,500 | 2,700 |\n" in page
+    assert "| Same work, `StreamHandler`: jobs per second | 4,000 |" in page
+    assert "| Same work, Rota's handler: jobs per second | 9,000 |" in page
+
+
+def test_the_readme_has_the_same_work_in_its_column_and_the_untuned_job_in_a_note(root: Path) -> None:
+    save(root, "ordinary", ORDINARY)
+    readme = (root / "README.md").read_text("utf-8")
+    assert "| **Rota on Redis** | 6,000 |\n| Best other on Redis | 8,000 (mayu) |" in readme
+    assert f"{pages.SAME_WORK} {pages.EVERYTHING_ON} 2,500 (Redis) and 2,700 (SQLite) per second.\n" in readme
+
+
+def test_another_section_keeps_the_note_on_the_untuned_job(root: Path) -> None:
+    save(root, "ordinary", ORDINARY)
+    save(root, "latency", LATENCY)
+    assert (root / "README.md").read_text("utf-8").count("2,500 (Redis) and 2,700 (SQLite) per second.") == 1
 
 
 def test_the_readme_names_each_cell_in_which_rota_is_behind(root: Path) -> None:
