@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
 from itertools import islice
 from typing import Any, NamedTuple
@@ -21,8 +21,6 @@ from rota.stores.base.key_values import KeyValues
 
 _OnMessage = Callable[[dict[str, Any]], object]
 _OnInterval = Callable[[], object] | None
-_INTERVAL = 0.5
-"""Celery's default for the seconds between polls."""
 
 
 class _Part(NamedTuple):
@@ -75,32 +73,42 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
             self._values.expire(bytes_to_str(key), value)
 
     def wait_for(
-        self,
-        task_id: str,
-        timeout: float | None = None,
-        interval: float = _INTERVAL,
-        no_ack: bool = True,
-        on_interval: _OnInterval = None,
+        self, task_id: str, timeout: Any = None, interval: float = 0.5, no_ack: bool = True, on_interval: _OnInterval = None
     ) -> Any:
-        return super().wait_for(task_id, timeout, 0, no_ack, _pausing(timeout, interval, on_interval))
+        """Poll five more times within the first `interval`, with pauses that double, so that a quick result is not late."""
+        limit = timeout or math.inf  # Celery decides what 0 means
+        waited = 0.0
+
+        def pause() -> None:
+            nonlocal waited
+            if on_interval is not None:
+                on_interval()
+            if waited >= limit:
+                raise exceptions.TimeoutError("The operation timed out.")
+            seconds = min(waited or interval / 32, interval)
+            time.sleep(min(seconds, limit - waited))
+            waited += seconds
+
+        return super().wait_for(task_id, timeout, 0, no_ack, pause)
 
     def wait_for_pending(self, result: Any, *args: Any, on_message: _OnMessage | None = None, **options: Any) -> Any:
         if on_message is not None:
-            waits = {name: options[name] for name in ("timeout", "interval") if name in options}
+            waits: dict[str, Any] = {name: options[name] for name in ("timeout", "interval") if name in options}
             waits["on_interval"] = self._watching([result.id], on_message, options.get("on_interval"))
             on_message(self.wait_for(result.id, *args, **waits))
         return super().wait_for_pending(result, *args, **options)
 
-    def get_many(
-        self, task_ids: Collection[str], timeout: float | None = None, interval: float | None = None, *args: Any, **options: Any
-    ) -> Any:
+    def get_many(self, task_ids: Iterable[str], *args: Any, **options: Any) -> Any:
+        """End with the last result. Before Celery 5.7, the loop would pause once more.
+
+        It does not poll early: a caller that waits for a chord's header could then forget the results before the body has them.
+        """
+        ids, on_interval = set(task_ids), options.get("on_interval")
         if (on_message := options.get("on_message")) is not None:
-            options["on_interval"] = self._watching(list(task_ids), on_message, options.get("on_interval"))
-        if not args and not options.get("max_iterations"):  # that limit counts on pauses of one length
-            options["on_interval"] = _pausing(timeout, interval, options.get("on_interval"))
-            interval = 0
-        # Before Celery 5.7, the loop pauses once more after the last result.
-        return islice(super().get_many(task_ids, timeout, interval, *args, **options), len(set(task_ids)))
+            options["on_interval"] = self._watching(list(ids), on_message, on_interval)
+        yield from islice(super().get_many(ids, *args, **options), len(ids))
+        if on_interval is not None:
+            on_interval()
 
     def _watching(self, ids: Sequence[str], on_message: _OnMessage, then: _OnInterval) -> Callable[[], None]:
         """Return a function that passes each new state of an unfinished task to `on_message`."""
@@ -133,7 +141,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         self._save_size(request.group, size)  # it must last as long as the count
         # Celery loads the ids of all parts before it counts one. Counting first shows whether it will need them.
         counter = self.get_key_for_chord(request.group)
-        number = self.incr(counter)
+        number = self._values.increment(bytes_to_str(counter))
         token = _part.set(_Part(counter, number, is_last=number >= size))
         try:
             super().on_chord_part_return(request, state, result, **kwargs)
@@ -144,7 +152,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
     def restore_group(self, group_id: str, cache: bool = True) -> Any:
         if (part := _part.get()) and not part.is_last:
-            return self.app.GroupResult(group_id, [])
+            return self.app.GroupResult(group_id)  # without results, so that a join would fail
         return super().restore_group(group_id, cache)
 
     def _save_size(self, group: str, size: int) -> None:
@@ -161,25 +169,3 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
 def _size(results: Any) -> int:
     return sum(_size(each.results) if isinstance(each, ResultSet) else 1 for each in results)
-
-
-def _pausing(timeout: float | None, interval: float | None, first: _OnInterval) -> Callable[[], None]:
-    """Return an `on_interval` for Celery's polling loops that calls `first`, and then pauses or times out in their place.
-
-    The pauses double, so that five more polls fall within the first `interval`. A quick task's result is then not late.
-    """
-    longest = _INTERVAL if interval is None else interval
-    limit = timeout or math.inf  # Celery decides what 0 means
-    waited = 0.0
-
-    def pause() -> None:
-        nonlocal waited
-        if first is not None:
-            first()
-        if waited >= limit:
-            raise exceptions.TimeoutError("The operation timed out.")
-        seconds = min(waited or longest / 32, longest)
-        time.sleep(min(seconds, limit - waited))
-        waited += seconds
-
-    return pause

@@ -446,8 +446,7 @@ def own(tmp_path):
     return own
 
 
-@pytest.mark.parametrize("in_group", [False, True])
-def test_waiting_polls_early_and_ends_with_the_result(own, monkeypatch, in_group):
+def test_waiting_polls_early_and_ends_with_the_result(own, monkeypatch):
     pauses = []
 
     def sleep(seconds):
@@ -457,17 +456,19 @@ def test_waiting_polls_early_and_ends_with_the_result(own, monkeypatch, in_group
 
     def wait(id, timeout):
         pauses.clear()
-        result = own.ResultSet([own.AsyncResult(id)]) if in_group else own.AsyncResult(id)
-        return result.get(timeout, interval=32)
+        return own.AsyncResult(id).get(timeout, interval=32)
 
     clock = SimpleNamespace(sleep=lambda seconds: seconds and sleep(seconds), time=time.time, monotonic=time.monotonic)
     monkeypatch.setattr("rota.celery.results.time", clock)
     monkeypatch.setattr("celery.backends.base.time", clock)
-    assert wait("late", None) == ([1] if in_group else 1)
+    assert wait("late", None) == 1
     assert pauses == [1, 1, 2, 4, 8, 16, 32, 32]
     with pytest.raises(CeleryTimeoutError):
         wait("never", 5)
     assert pauses == [1, 1, 2, 1]
+    pauses.clear()
+    found = own.backend.get_many(iter(["late"]), on_interval=lambda: pauses.append("progress"))
+    assert ([id for id, _ in found], pauses) == (["late"], ["progress"])
 
 
 def test_only_the_last_part_of_a_chord_loads_the_ids_of_all(own, monkeypatch):
