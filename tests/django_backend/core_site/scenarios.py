@@ -3,6 +3,7 @@
 # ruff: noqa: E402
 
 import asyncio
+import gc
 import logging
 import sqlite3
 import subprocess
@@ -31,6 +32,8 @@ import rota.django
 from rota import ConfigError, Every, Limit, Rota, StoreError, Transition, admin, current_job
 from rota.django import RotaBackend, exceptions, get_app, load_app
 from rota.django.database import database_url
+from rota.execution.attempt import Attempt
+from rota.worker import Worker
 
 app = get_app()
 
@@ -378,6 +381,18 @@ def first_attempt_reads_nothing():
     assert "claim" in store_calls
     assert not store_calls & {"get", "attempts"}
     assert drained(result).status == "SUCCESSFUL"
+
+
+def ended_jobs_are_freed_at_once():
+    """The stopped worker and Django's connections are cyclic garbage too, so this counts only the jobs' objects."""
+    results = [tasks.count_orders.enqueue(), tasks.acount_orders.enqueue(), tasks.flaky.enqueue(1), tasks.flaky.enqueue(9)]
+    gc.collect()
+    gc.set_debug(gc.DEBUG_SAVEALL)
+    Worker(app, burst=True, concurrency=1).run()
+    gc.collect()
+    gc.set_debug(0)
+    assert [each for each in gc.garbage if isinstance(each, Attempt | ValueError)] == []
+    assert [app.get(each.id).status for each in results] == ["succeeded", "succeeded", "succeeded", "failed"]
 
 
 def drain_keeps_the_callers_transaction():

@@ -455,6 +455,7 @@ def claimed(reply: JobReply) -> Claimed:
         job.spared or 0,
         job.sequence,
         job.debounce_key,
+        bool(job.linked),
     )
 
 

@@ -12,6 +12,10 @@ worker = :worker and claim = :number
 -- Whether this worker is registered, without which it may not claim.
 exists (select 1 from rota_workers where id = :worker)
 
+-- fragment: has_links
+-- Whether the job `id` has steps, messages or other links.
+(select true from rota_links where job = id limit 1) is not null
+
 -- fragment: pause_is_active
 -- Whether a row of rota_queues still pauses its queue.
 (paused_until is null or paused_until > :now)

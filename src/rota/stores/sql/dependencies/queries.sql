@@ -249,7 +249,7 @@ update rota_jobs set waits = coalesce(waits, 0) + :number where id = :job_id
 -- Those of these unfinished jobs that have links or a sequence.
 select id
 from rota_jobs as j
-where id in :ids and (sequence is not null or (select true from rota_links where job = j.id limit 1))
+where id in :ids and (sequence is not null or {has_links})
 order by id
 
 -- name: finished_sequences

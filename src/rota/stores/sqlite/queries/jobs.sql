@@ -153,6 +153,9 @@ expires_at - :now
 -- fragment: claimed.spared
 coalesce(spared, 0)
 
+-- fragment: claimed.may_have_links
+claim = 0 or {has_links}
+
 -- name: claim
 -- Claim the jobs with these row ids, which were found in this transaction, if the worker is registered.
 select json_group_array(json_array({claimed_columns})) as packed
