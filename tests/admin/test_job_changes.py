@@ -38,9 +38,26 @@ def test_a_change_through_a_handle_is_seen_at_its_next_read(app: Rota) -> None:
 
 def test_an_id_in_another_format_is_reported_in_its_canonical_form(app: Rota) -> None:
     job = app.send("t")
-    for id in (UUID(job.id), job.id.upper()):
-        with pytest.raises(JobNotFound, match=f"pass it as a lowercase string: '{job.id}'"):
-            app.get(id)  # type: ignore[arg-type]
+    with pytest.raises(JobNotFound, match=f"pass it as a lowercase string: '{job.id}'"):
+        app.get(job.id.upper())
+
+
+def test_an_id_may_be_a_uuid(app: Rota) -> None:
+    older, job = app.send("t"), app.send("t")
+    id = UUID(job.id)
+    assert (app.get(id).id, app.explain(id).id, app.audit_log(job=id)) == (job.id, job.id, [])
+    assert app.jobs(before=id) == app.jobs(before=id, search="t") == [older]
+    assert app.signal(id, "approval")
+    assert asyncio.run(app.asignal(id, "payment"))
+    assert app.edit(id, priority=3).priority == 3
+    assert app.cancel(id) == "cancelled"
+    assert app.retry(id).status == "queued"
+    assert [each.id for each in app.change(Transition.CANCEL, [id])] == [job.id]
+    assert [each.id for each in app.edit_all(where("queued"), before=id, priority=1)] == [older.id]
+    assert [each.id for each in app.change_all(Transition.CANCEL, where("queued"), before=id)] == [older.id]
+    app.delete(id)
+    with pytest.raises(JobNotFound, match=f"no job {job.id}: it was never"):
+        app.get(id)
 
 
 def test_a_job_passed_instead_of_its_id_gets_a_clear_error(app: Rota) -> None:

@@ -26,6 +26,11 @@ def test_a_guessed_command_points_to_the_right_one(guess, advice):
     assert f"`{advice}`" in result.output
 
 
+def test_a_mistyped_command_gets_a_suggestion():
+    result = CliRunner().invoke(rota, ["wroker"])
+    assert (result.exit_code, result.output.splitlines()[-1]) == (2, "Error: No such command 'wroker'; did you mean worker?")
+
+
 def test_a_narrow_table_keeps_the_function_of_a_task_name():
     columns = [name_column("task"), name_column("queue", drop=1), Column("what", flexible=True)]
     row = {"task": "shop.billing.tasks.send_payment_reminder", "queue": "default", "what": "x" * 50}

@@ -17,6 +17,7 @@ import pytest
 from rota import Abandon, ArgumentsError, Blueprint, Cron, Every, Retry, Rota, Snooze, current_job
 from rota._utils.spellings import warn_of_step_retry, warn_of_time_as_delay
 from rota.app.schedules import _warn_of_replacement
+from rota.retries import Exponential, Waits
 
 
 @pytest.fixture
@@ -121,6 +122,38 @@ def test_max_attempts_from_anywhere_makes_retry_clear(caplog: pytest.LogCaptureF
     assert caplog.messages == []
     Rota("memory://").include(tasks)
     assert len(caplog.messages) == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "advice"),
+    [
+        ({"key": "number"}, "write key=lambda number: number"),
+        ({"retry": [1, 2, 3, 4, 5]}, "5 attempts use only the first 4: write max_attempts=6"),
+        ({"retry": {OSError: Waits(range(7), jitter=0.1)}}, "write max_attempts=8"),
+        ({"retry": Exponential("1h")}, "pass a larger cap"),
+        ({"key": "one-at-a-time"}, None),
+        ({"retry": [1, 2, 3, 4]}, None),
+        ({"retry": [1, 2, 3, 4, 5], "max_attempts": 3}, None),
+        ({"retry": Exponential("59min")}, None),
+        ({"retry": Exponential("2h", cap="2h")}, None),
+    ],
+)
+def test_a_declaration_that_cannot_do_what_it_says_is_explained(app, caplog, options, advice):
+    app.task(**options)(note)
+    assert [advice in message for message in caplog.messages] == ([True] if advice else [])
+
+
+def test_schedules_as_other_libraries_write_them_get_the_remedy(app):
+    task = app.task(note)
+    for tasks in (app, Blueprint()):
+        with pytest.raises(AttributeError, match=r"then call task\.schedule"):
+            tasks.schedule("0 3 * * *")
+    with pytest.raises(TypeError, match=r"task\.using\(delay=…\)\.enqueue"):
+        task.schedule(args=(1,), delay=60)
+    with pytest.raises(ArgumentsError, match=r"task\.using\(run_at=…\)\.enqueue"):
+        task.schedule((1,), eta="2030-01-01T00:00Z")
+    with pytest.raises(ArgumentsError, match=r"check the arguments$"):
+        task.schedule("0 3 * * *", 1, tags=[])
 
 
 def test_a_default_retry_is_explained_once(caplog: pytest.LogCaptureFixture) -> None:

@@ -12,7 +12,7 @@ from typing import Any, Literal, NoReturn, TypeVar, cast
 F = TypeVar("F", bound=Callable[..., Any])
 C = TypeVar("C", bound=type)
 Place = Literal[
-    "task", "job", "using", "declaration", "app", "command", "worker", "schedule", "blueprint",
+    "task", "job", "using", "declaration", "app", "command", "worker", "schedule", "periodic", "blueprint",
     "app attribute", "module", "retry", "result",
     "django task", "django using", "django declaration", "django result",
 ]  # fmt: skip
@@ -74,6 +74,7 @@ _HINTS: dict[Place, dict[str, str]] = {
     },
 }
 _ATTEMPTS = "use max_attempts=, which includes the first run (3 retries are max_attempts=4)"
+_PERIODIC = "declare the task, and then call task.schedule('0 3 * * *')"
 _CRON_FIELDS = ("minute", "hour", "day", "month", "day_of_week", "day_of_month", "month_of_year")
 _OTHERS: dict[Place, dict[str, str]] = {
     "using": {
@@ -88,9 +89,13 @@ _OTHERS: dict[Place, dict[str, str]] = {
         "debounce": "use key=, replace=True and delay=",
         "transaction": "declare a function with @app.transaction, and call its get() in the task",
         "retry_delay": "use retry=, as in retry='10s'",
-        **dict.fromkeys(("cron", "schedule", "every"), "declare the task, and then call task.schedule('0 3 * * *')"),
+        **dict.fromkeys(("cron", "schedule", "every"), _PERIODIC),
     },
-    "app attribute": {"periodic": "declare the task, and then call task.schedule('0 3 * * *')"},
+    "app attribute": dict.fromkeys(("periodic", "periodic_task", "schedule", "cron"), _PERIODIC),
+    "periodic": {
+        "delay": "use task.using(delay=…).enqueue(…), because schedule declares a periodic job",
+        "eta": "use task.using(run_at=…).enqueue(…), because schedule declares a periodic job",
+    },
     "retry": dict.fromkeys(("delay", "defer"), "use after="),
     "schedule": {
         **dict.fromkeys(("timezone", "tz", "tzinfo"), "use zone=, as in zone='Europe/Berlin'"),
@@ -142,7 +147,7 @@ def hint_keywords(place: Place) -> Callable[[F], F]:
                 return function(*args, **kwargs)
             except TypeError as error:
                 if hint := celery_hint(place, kwargs) or _other_hint(place, function, kwargs, error):
-                    raise TypeError(f"{error}. {hint}") from None
+                    error.args = (f"{error}. {hint}",)
                 raise
 
         return cast(F, hinted)
@@ -157,7 +162,9 @@ def _other_hint(place: Place, function: Callable[..., Any], names: Iterable[str]
     for name in (name for name in names if name not in known):
         if name in hints:
             return f"For {name!r}, {hints[name]}."
-        if "Did you mean" not in str(error) and (close := get_close_matches(name, known, 1, 0.75)):  # Python 3.13 adds it
+        # Python 3.13 adds its own suggestion. A subclass is about a task's arguments, which are not in this signature.
+        is_bare = type(error) is TypeError and "Did you mean" not in str(error)
+        if is_bare and (close := get_close_matches(name, known, 1, 0.75)):
             return f"Did you mean {close[0]!r}?"
     return ""
 

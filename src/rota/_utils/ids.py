@@ -5,6 +5,8 @@ from __future__ import annotations
 import re
 from os import urandom
 from time import time_ns
+from typing import Any
+from uuid import UUID
 
 _ID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
 _FRACTION_BITS = 18
@@ -47,6 +49,11 @@ def derived_id(micros: int, seed: str, position: int) -> str:
 def _format(tick: int, tail: str) -> str:
     head = f"{tick >> 6:015x}"
     return f"{head[:8]}-{head[8:12]}-7{head[12:]}-{0x80 | (tick & 0x3F):02x}{tail[:2]}-{tail[2:]}"
+
+
+def id_text(id: object) -> Any:
+    """Return a `UUID` as the text of a job id, and any other value as it is."""
+    return str(id) if isinstance(id, UUID) else id
 
 
 def is_id(text: object) -> bool:

@@ -11,7 +11,7 @@ from msgspec import Struct
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros
-from rota._utils.ids import is_id
+from rota._utils.ids import id_text, is_id
 from rota._utils.progress import no_progress
 from rota.admin import retention
 from rota.admin.celery_jobs import before_change
@@ -348,7 +348,7 @@ def check_transition(transition: Transition) -> Transition:
     return Transition(transition)
 
 
-def check_ids(ids: Sequence[str]) -> list[str]:
+def check_ids(ids: Sequence[str | UUID]) -> list[str]:
     message = "pass a list of job ids, for example [job.id]"
     if isinstance(ids, str | bytes) and ids:
         raise ConfigError(f"ids={brief(ids)}: {message}")
@@ -356,7 +356,7 @@ def check_ids(ids: Sequence[str]) -> list[str]:
         each = iter(ids)
     except TypeError:
         raise ConfigError(f"ids={brief(ids)}: {message}") from None
-    return list(each)
+    return list(map(id_text, each))
 
 
 def _state(name: str) -> State:

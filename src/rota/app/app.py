@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections.abc import AsyncIterator, Callable, Coroutine, Iterable, Iterator, Sequence
-from contextlib import AbstractAsyncContextManager, AbstractContextManager
+from contextlib import AbstractAsyncContextManager, AbstractContextManager, suppress
 from contextvars import ContextVar
 from datetime import datetime, timedelta
 from functools import cached_property, partial, wraps
@@ -13,13 +13,16 @@ from inspect import unwrap
 from itertools import islice
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any, Literal, ParamSpec, Self, TypeVar, Unpack, cast, overload
+from uuid import UUID
 
 from msgspec.structs import replace
 
 from rota._utils.celery_hints import hint_attributes, hint_keywords
 from rota._utils.clock import Clock, Micros, to_duration, to_timestamp
+from rota._utils.ids import id_text
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
+from rota._utils.signatures import read_signature
 from rota._utils.spellings import retry_as_count
 from rota._utils.text import safe_repr
 from rota._utils.write_guard import check_may_write
@@ -47,7 +50,7 @@ from rota.rules.options import (
     edit_of,
     with_call_defaults,
 )
-from rota.rules.retry import DEFAULT
+from rota.rules.retry import DEFAULT, in_seconds
 from rota.rules.settings import DAY, MAX_PAYLOAD, Keep, StrictSteps, ages, check_strict_steps, settings, task_retention
 from rota.rules.tenants import scoped_name
 from rota.rules.times import timestamp_of
@@ -847,14 +850,15 @@ class Rota:
             raise ConfigError(f"lifespan({', '.join(f'{name}=…' for name in options)}) needs a worker: add worker=True")
         return Lifespan(self, inner, (lambda: self.beside(**options)) if worker else None)
 
-    def get(self, id: str) -> Job[Any]:
+    def get(self, id: str | UUID) -> Job[Any]:
         """Return the job with this id. Raises `JobNotFound`."""
         if self.eager:
             raise JobNotFound(f"no job {brief(id)}: eager mode stores no jobs; use the Job that enqueue returned")
-        rows = self._client.rows([id])
+        text = id_text(id)
+        rows = self._client.rows([text])
         if not rows:
-            raise not_found(id)
-        return Job(self._client, id, rows[0])
+            raise not_found(text)
+        return Job(self._client, text, rows[0])
 
     aget = async_variant(get)
 
@@ -866,7 +870,7 @@ class Rota:
         task: TaskOrName | None = None,
         key: str | None = None,
         limit: int = 50,
-        before: str | None = None,
+        before: str | UUID | None = None,
         search: str | None = None,
         failing: bool = False,
         oldest_first: bool = False,
@@ -884,7 +888,7 @@ class Rota:
         task = optional_task_name(task)
         key = self._client.stored_key(key)
         store = self._callers_store
-        rows = admin.jobs.find(store, admin.jobs.where(status, queue, task, key), limit, before, self._queues())
+        rows = admin.jobs.find(store, admin.jobs.where(status, queue, task, key), limit, id_text(before), self._queues())
         since = None if failed_since is None else to_timestamp(failed_since, "failed_since")
         until = None if failed_before is None else to_timestamp(failed_before, "failed_before")
         if search is not None or failing or oldest_first or failed_since or failed_before:  # `find` has validated the rest
@@ -901,7 +905,7 @@ class Rota:
             found = admin.search.all_matches(
                 store,
                 wanted,
-                before=before,
+                before=id_text(before),
                 now=self.now(),
                 redactor=self._redactor(),
                 oldest_first=oldest_first,
@@ -1031,14 +1035,14 @@ class Rota:
         await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
 
-    def explain(self, id: str) -> admin.Explanation:
+    def explain(self, id: str | UUID) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
         return self.get(id).explain()
 
     aexplain = async_variant(explain)
 
     def audit_log(
-        self, *, job: str | None = None, limit: int = 100, before: Micros | None = None
+        self, *, job: str | UUID | None = None, limit: int = 100, before: Micros | None = None
     ) -> list[admin.audit.AuditRecord]:
         """List what operators changed in the last 30 days, in the dashboard or on the command line, newest first.
 
@@ -1048,7 +1052,7 @@ class Rota:
         ...     app.audit_log()
         []
         """
-        return admin.audit.records(self._admin_store, limit, before, self.now(), job)
+        return admin.audit.records(self._admin_store, limit, before, self.now(), id_text(job))
 
     aaudit_log = async_variant(audit_log)
 
@@ -1182,43 +1186,50 @@ class Rota:
 
     arun_schedule = async_variant(run_schedule)
 
-    def cancel(self, id: str) -> State:
+    def cancel(self, id: str | UUID) -> State:
         """Cancel a job and return its resulting state; see `Job.cancel`."""
-        return Job[Any](self._client, id).cancel()
+        return self._handle(id).cancel()
 
     acancel = async_variant(cancel)
 
+    def _handle(self, id: str | UUID) -> Job[Any]:
+        return Job(self._client, id_text(id))
+
     def signal(
-        self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
+        self, id: str | UUID, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
     ) -> bool:
         """Send a job the value that its `receive(name)` returns, and return whether it is the first; see `Job.signal`."""
-        return self._client.signal(id, name, value, connection, keep)
+        return self._client.signal(id_text(id), name, value, connection, keep)
 
     async def asignal(
-        self, id: str, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
+        self, id: str | UUID, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
     ) -> bool:
         """Async version of `signal`, for async connections."""
-        return await self._client.asignal(id, name, value, connection, keep)
+        return await self._client.asignal(id_text(id), name, value, connection, keep)
 
     def retry(
-        self, id: str, *, followers: bool = False, fresh: bool = False, from_step: str | None = None, keep_signals: bool = False
+        self,
+        id: str | UUID,
+        *,
+        followers: bool = False,
+        fresh: bool = False,
+        from_step: str | None = None,
+        keep_signals: bool = False,
     ) -> Job[Any]:
         """Queue a job to run now, with a full set of attempts; see `Job.retry`."""
-        return Job[Any](self._client, id).retry(
-            followers=followers, fresh=fresh, from_step=from_step, keep_signals=keep_signals
-        )
+        return self._handle(id).retry(followers=followers, fresh=fresh, from_step=from_step, keep_signals=keep_signals)
 
     aretry = async_variant(retry)
 
-    def delete(self, id: str) -> None:
+    def delete(self, id: str | UUID) -> None:
         """Delete a job from the store; see `Job.delete`."""
-        Job[Any](self._client, id).delete()
+        self._handle(id).delete()
 
     adelete = async_variant(delete)
 
     def edit(
         self,
-        id: str,
+        id: str | UUID,
         *,
         priority: int | None = None,
         queue: str | None = None,
@@ -1226,18 +1237,22 @@ class Rota:
         run_at: datetime | str | None = None,
     ) -> Job[Any]:
         """Change the priority, queue or due time of a waiting job; see `Job.edit`."""
-        return Job[Any](self._client, id).edit(priority=priority, queue=queue, delay=delay, run_at=run_at)
+        return self._handle(id).edit(priority=priority, queue=queue, delay=delay, run_at=run_at)
 
     aedit = async_variant(edit)
 
-    def change(self, move: Transition, ids: Sequence[str]) -> list[Changed]:
+    def change(self, move: Transition, ids: Sequence[str | UUID]) -> list[Changed]:
         """Cancel, retry or delete these jobs in one transaction. Return the change to each, in the order of `ids`."""
-        return self._client.change(move, ids)
+        return self._client.change(move, admin.jobs.check_ids(ids))
 
     achange = async_variant(change)
 
     def change_all(
-        self, move: Transition, where: admin.jobs.Where, tell: admin.ProgressCallback = no_progress, before: str | None = None
+        self,
+        move: Transition,
+        where: admin.jobs.Where,
+        tell: admin.ProgressCallback = no_progress,
+        before: str | UUID | None = None,
     ) -> list[Changed]:
         """Cancel, retry or delete every job that matches `where`, and return the jobs that changed.
 
@@ -1255,7 +1270,7 @@ class Rota:
             self.now(),
             tell,
             self._queues(),
-            before,
+            id_text(before),
         )
         if move == Transition.RETRY:
             admin.followers.warn_of_stranded(self._callers_store, changed)
@@ -1267,7 +1282,7 @@ class Rota:
         self,
         where: admin.jobs.Where,
         tell: admin.ProgressCallback = no_progress,
-        before: str | None = None,
+        before: str | UUID | None = None,
         *,
         priority: int | None = None,
         queue: str | None = None,
@@ -1284,7 +1299,7 @@ class Rota:
             self.now(),
             tell,
             self._queues(),
-            before,
+            id_text(before),
         )
 
     aedit_all = async_variant(edit_all)
@@ -1575,31 +1590,56 @@ def new_task(
 ) -> Task[..., Any, Any]:
     """Return a task with these options. Earlier `defaults` win over later ones. Raises `ConfigError`."""
     check_function(function)
-    if not (layers := [each.options for each in defaults if each is not None]):
-        task = _task_factory(given)(client, function)
-        task._warning = _retry_warning(task.name, given)
-        task._unnamed_rates = unnamed_rates(given.get("rate"))
-        return task
-    is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
-    options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
+    options = given
+    if layers := [each.options for each in defaults if each is not None]:
+        is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
+        options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
     try:
         task = _task_factory(options)(client, function)
-        if task.isolated:
+        if layers and task.isolated:
             check_isolated(task)
     except ConfigError as error:
         if inherited := [name for name in options if name not in given]:
             error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
         raise
-    task._warning = _retry_warning(task.name if "retry" in given else "defaults", options)
+    subject = task.name if "retry" in given else "defaults"
+    task._warning = _key_warning(task, options.get("key")) or _retry_warning(subject, options, task.policy)
     task._unnamed_rates = unnamed_rates(given.get("rate"))
     return task
 
 
-def _retry_warning(subject: str, options: dict[str, Any]) -> str | None:
-    """Without `max_attempts` beside it, `retry=3` looks like a number of retries. `retry=60` does not."""
-    if type(seconds := options.get("retry")) is not int or seconds > _MAX_LIKELY_RETRIES or "max_attempts" in options:
+def _key_warning(task: Task[..., Any, Any], key: object) -> str | None:
+    """`key="url"` looks like the argument `url`, but is one key for all jobs."""
+    with suppress(TypeError, ValueError, NameError):  # the first enqueue reports a signature that cannot be read
+        if isinstance(key, str) and key in read_signature(task.function).parameters:
+            return (
+                f"{task.name}: key={key!r} is one key for all its jobs, whatever their argument {key}: write "
+                f"key=lambda {key}: {key} for a key per value, or use another text to confirm a single key"
+            )
+    return None
+
+
+def _retry_warning(subject: str, options: dict[str, Any], policy: object) -> str | None:
+    """Name a `retry` that a default keeps from doing what it seems to say."""
+    if (retry := options.get("retry", DEFAULT)) is DEFAULT:
         return None
-    return retry_as_count(subject, seconds, _TASK_OPTIONS["max_attempts"])
+    attempts = _TASK_OPTIONS["max_attempts"]
+    cases = policy.cases.values() if isinstance(policy, retry_policies.ByError) else ()
+    for each in (policy, *cases):
+        match each:
+            case retry_policies.Exponential(base, cap=retry_policies.Exponential.cap) if in_seconds(base) >= in_seconds(
+                each.cap
+            ):
+                return f"{subject}: its Exponential always waits an hour, which is the default cap: pass a larger cap"
+            case retry_policies.Waits(delays) if len(delays) >= attempts and "max_attempts" not in options:
+                return (
+                    f"{subject}: retry has {len(delays)} delays, but {attempts} attempts use only the first {attempts - 1}: "
+                    f"write max_attempts={len(delays) + 1}"
+                )
+    # Without `max_attempts` beside it, `retry=3` looks like a number of retries. `retry=60` does not.
+    if type(retry) is not int or retry > _MAX_LIKELY_RETRIES or "max_attempts" in options:
+        return None
+    return retry_as_count(subject, retry, attempts)
 
 
 def _task_factory(given: dict[str, Any]) -> Callable[[Client, Callable[..., Any]], Task[..., Any, Any]]:

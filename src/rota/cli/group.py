@@ -20,6 +20,7 @@ from rota.cli.repeats import repeated_options
 from rota.cli.startup_signals import unblock_signals
 from rota.codec.text import visible
 from rota.errors import RotaError
+from rota.rules.suggestions import did_you_mean
 
 _SECTIONS = {
     "Run": {
@@ -108,8 +109,11 @@ class LazyGroup(click.Group):
             raise _with_hint(error) from None
 
     def resolve_command(self, ctx: click.Context, args: list[str]) -> tuple[str | None, click.Command | None, list[str]]:
-        if not ctx.resilient_parsing and (hint := _ELSEWHERE.get(args[0]) or celery_hint("command", args[:1])):
-            ctx.fail(f"No such command {args[0]!r}. {hint}")
+        if not ctx.resilient_parsing and (name := args[0]) not in _SUMMARIES:
+            if hint := _ELSEWHERE.get(name) or celery_hint("command", [name]):
+                ctx.fail(f"No such command {name!r}. {hint}")
+            if suggestion := did_you_mean(name, _SUMMARIES):
+                ctx.fail(f"No such command {name!r}{suggestion}")
         return super().resolve_command(ctx, args)
 
     def invoke(self, ctx: click.Context) -> Any:

@@ -172,6 +172,7 @@ class RotaTask(Task, Generic[P, R]):  # type: ignore[misc]
         """Async version of `post`."""
         return await sync_to_async(self.post)(name, value, id, args=args, kwargs=kwargs, id_until=id_until)
 
+    @hint_keywords("periodic")
     def schedule(self, when: str | Cron | Every, /, *args: Any, **kwargs: Any) -> None:
         """Declare a periodic job; see `Task.schedule`. A plain cron expression is in `TIME_ZONE`. Other backends ignore it."""
         if hasattr(backend := self.get_backend(), "schedule"):

@@ -6,12 +6,11 @@ import re
 from collections.abc import Container, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any, Protocol
-from uuid import UUID
 
 from msgspec import Struct, structs
 
 from rota._utils.clock import SECOND, Duration, Micros, to_delay, to_duration, to_timestamp
-from rota._utils.ids import is_id
+from rota._utils.ids import id_text, is_id
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import NEVER, Dependency, Edit, NewJob, TaskRow
@@ -237,10 +236,8 @@ def _dependencies(base: Options, after: Parents | None, when: str | None) -> dic
 
 
 def _parent_id(job: object) -> str:
-    id = getattr(job, "id", job)
-    if isinstance(id, UUID):
-        id = str(id)
-    if not isinstance(id, str) or not is_id(id):
+    id: str = id_text(getattr(job, "id", job))
+    if not is_id(id):
         raise ConfigError(f"after={brief(job)}: pass the jobs that `enqueue` returned, or their ids")
     return id
 

@@ -441,6 +441,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
         call = self._map(iterables, kwargs=kwargs, **options, timeout=timeout, buffersize=buffersize)
         return AsyncMapResults(call.apairs())
 
+    @hint_keywords("periodic")
     def schedule(self, when: str | Cron | Every, /, *args: P.args, **kwargs: P.kwargs) -> None:
         """Declare a periodic job with these arguments. `when` is a cron expression, in UTC, a `Cron` or an `Every`.
 
@@ -472,7 +473,7 @@ class BoundTask(Configurable["BoundTask[P, R]"], Generic[P, R]):
             return other._with_derived_fields(new_job("", job.task, job.args, None, options), args, kwargs, options)
 
         task.declared_on.schedule(when, job, repeated=task.second_import, job_for=job_for)
-        if is_run_time(sys._getframe(1), task.client.app._lazy_store.is_open):
+        if is_run_time(sys._getframe(2), task.client.app._lazy_store.is_open):
             log.warning(
                 "a schedule of %s is declared at run time, so only this process knows it, until it exits: use save_schedule",
                 task.name,
