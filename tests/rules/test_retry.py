@@ -97,6 +97,20 @@ def test_jitter_reaches_both_ends() -> None:
     assert seconds(Fixed(10, jitter=0.2), 1, draw=0.999999) == pytest.approx([12], abs=0.001)
 
 
+@pytest.mark.parametrize(
+    "policy",
+    [Waits((10, 40), jitter=0.2), Exponential(10, factor=4, jitter=0.2), Polynomial(power=math.log2(31), plus=9, jitter=0.2)],
+    ids=lambda policy: type(policy).__name__,
+)
+def test_jitter_spreads_each_delay_by_its_share(policy: RetryPolicy) -> None:
+    assert seconds(policy, 2, draw=0.0) == pytest.approx([8, 32])
+    assert seconds(policy, 2, draw=0.75) == pytest.approx([11, 44])
+
+
+def test_the_repeated_last_delay_of_a_list_has_jitter_too() -> None:
+    assert seconds(Waits((1, 10), jitter=0.5), 4, draw=0.0) == [0.5, 5, 5, 5]
+
+
 def test_the_nearest_class_of_the_error_decides() -> None:
     class Busy(TimeoutError): ...
 

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import threading
+from typing import Any
 
 import pytest
 
-from rota import Rota
+from rota import Every, Rota
 from rota.model import State
+from rota.stores.base import Store
 from rota.worker import Worker
+from rota.worker.burst import Burst
+from support.apps import Clock
 from support.patience import PATIENCE
-from support.workers import working
+from support.workers import eventually, working
 
 one_store = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 
@@ -45,6 +49,44 @@ def test_it_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
     jobs = [call.enqueue() for _ in range(3)]
     burst(app)
     assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
+
+
+@one_store
+def test_it_runs_more_due_schedules_than_one_batch(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.tasks.schedules.stored._BATCH", 2)
+    app.clock = clock = Clock()
+    ran: list[int] = []
+    hooked: list[object] = []
+    checks: list[bool] = []
+    idle_between_batches: list[bool] = []
+    step = Burst.step
+
+    def note_check(self: Burst, store: Store, idle: bool, *others: Any) -> None:
+        checks.append(idle)
+        step(self, store, idle, *others)
+
+    @app.task
+    def poll(feed: int) -> None:
+        ran.append(feed)
+
+    for feed in range(5):
+        poll.save_schedule(Every("1h", name=str(feed)), feed)
+    clock.forward(3600)
+
+    @app.on_enqueue
+    def hold_second_batch(call: object) -> None:
+        """Let the worker run out of jobs, and check several times whether it is idle."""
+        hooked.append(call)
+        if len(hooked) == 3:
+            eventually(lambda: len(app.jobs(status="succeeded")) == 2 or any(checks))
+            earlier = len(checks)
+            eventually(lambda: len(checks) > earlier + 3 or any(checks))
+            idle_between_batches.append(any(checks))
+
+    monkeypatch.setattr(Burst, "step", note_check)
+    with working(app, burst=True, poll=0.05) as worker:
+        assert worker.wait(PATIENCE)
+    assert (idle_between_batches, sorted(ran), worker.trouble) == ([False], [0, 1, 2, 3, 4], None)
 
 
 @one_store

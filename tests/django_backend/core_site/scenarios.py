@@ -210,6 +210,21 @@ def signals():
         ], seen
 
 
+def started_receivers_may_query():
+    """Django refuses a query on the event loop, and only logs a receiver's error."""
+    counts = []
+
+    def receiver(**_):
+        Order.objects.create(item="started")
+        counts.append(Order.objects.count())
+
+    started = api.signal_modules[0].task_started
+    started.connect(receiver)
+    results = [drained(tasks.acount_orders.enqueue()), drained(tasks.count_orders.enqueue())]
+    started.disconnect(receiver)
+    assert counts == [each.return_value for each in results] == [1, 2], counts
+
+
 def options():
     first, second = (tasks.echo.using(key="once").enqueue(number) for number in (1, 2))
     assert (second.id, second.args) == (first.id, [1])

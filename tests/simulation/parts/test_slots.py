@@ -1,6 +1,7 @@
 """No slot is lost or used twice, whatever becomes of its job."""
 
 import pytest
+from msgspec.structs import replace
 
 from rota._utils.clock import monotonic
 from rota.execution.attempt import LOST, MISSED, Attempt
@@ -169,3 +170,24 @@ def test_a_successor_is_sorted_in_claim_order_among_the_waiting_jobs(parts):
     assert worker.slots.add([successor]) == []
     worker.slots.keep([], for_successors=True)
     assert (worker.started, worker.slots.take_waiting()) == ([earlier], [successor, later])
+
+
+@pytest.mark.parametrize(("priority", "starts"), [(5, True), (-5, False)])
+def test_priority_decides_before_age_whether_a_plain_job_gets_a_kept_slot(parts, priority, starts):
+    worker = parts()
+    older, newer = (attempt.job for attempt in worker.claim(2))
+    limited, plain = (older, newer) if starts else (newer, older)
+    attempt = Attempt(replace(plain, priority=priority), worker.task, worker.id)
+    worker.slots.keep([limited], for_successors=False)
+    assert worker.slots.add([attempt]) == ([attempt] if starts else [])
+
+
+def test_an_ended_job_passes_its_kept_slot_to_an_urgent_prefetched_job(parts):
+    worker = parts()
+    limited, urgent, ordinary = (attempt.job for attempt in worker.claim(3))
+    limited = Attempt(limited, worker.task, worker.id, (("limit", ""),))
+    urgent, ordinary = (Attempt(job, worker.task, worker.id) for job in (replace(urgent, priority=5), ordinary))
+    worker.slots.keep([], for_successors=True)
+    assert worker.slots.add([limited, urgent, ordinary]) == [limited]
+    assert (worker.slots.end(limited, SUCCEEDED), worker.slots.next()) == (True, urgent)
+    assert (worker.slots.end(urgent, SUCCEEDED), worker.slots.next()) == (True, None)
