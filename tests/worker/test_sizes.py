@@ -1,0 +1,178 @@
+"""What a worker and a running job do beyond the bounds on what they remember, store and log."""
+
+import logging
+import threading
+from datetime import timedelta
+
+import pytest
+
+from rota import Every, Rota, RotaError, current_job
+from rota._utils.clock import SECOND
+from rota.execution.history.recorder import HistoryRecorder
+from rota.execution.steps.inputs import _are_plain
+from rota.model import Activity, State
+from rota.tasks.declaration.stored import _log_shortened
+from rota.tasks.steps.children import _fields
+from rota.worker.backoff import Backoff
+from rota.worker.dispatch.queue_set import QueueSet
+from rota.worker.history import UsageMeter
+from rota.worker.startup import _unknown_queues
+from support.apps import clock, memory
+
+__all__ = ["clock", "memory"]
+
+
+def test_a_worker_serves_every_queue_with_jobs_but_remembers_few_empty_ones(memory, monkeypatch):
+    monkeypatch.setattr("rota.worker.dispatch.queue_set._MAX_REMEMBERED_QUEUES", 2)
+    queues = QueueSet(memory.store, memory.now, lambda: 0.0, None, [])
+    jobs = [memory.named("greet").using(queue=queue).enqueue() for queue in "abcd"]
+    queues.discover()
+    assert sorted(queues.names) == list("abcd")
+    for job in jobs[:3]:
+        job.cancel()
+        queues.discover()
+    assert sorted(queues.names) == list("bcd")
+
+
+def test_the_trend_of_memory_covers_the_whole_life_of_a_worker(monkeypatch):
+    monkeypatch.setattr("rota.worker.history._MAX_SAMPLES", 4)
+    monkeypatch.setattr("rota.worker.history.tree_usage", lambda: (1_000, 0.0))
+    meter = UsageMeter()
+    trends = [meter.sample("w", second * SECOND).trend for second in range(33)]
+    assert max(map(len, trends)) == 4
+    assert [at // SECOND for at, _ in trends[-1]] == [0, 16, 32]
+
+
+def test_an_outage_whose_errors_all_differ_does_not_flood_the_log(monkeypatch, caplog):
+    monkeypatch.setattr("rota.worker.backoff._ALWAYS_LOGGED", 1)
+    monkeypatch.setattr("rota.worker.backoff._MAX_REMEMBERED", 2)
+    now = [0.0]
+    monkeypatch.setattr("rota.worker.backoff.monotonic", lambda: now[0])
+    (interrupt := threading.Event()).set()
+    backoff = Backoff(interrupt)
+    for port, second in enumerate([100, 110, 111, 112, 113, 130]):
+        now[0] = second
+        backoff.log_and_wait("the store is unavailable", OSError(f"port {port}"))
+    assert [message.partition("port ")[2][0] for message in caplog.messages] == ["0", "1", "2", "5"]
+
+
+def test_the_warning_of_an_unknown_queue_names_ten_known_ones(memory):
+    for queue in "abcdefghijk":
+        memory.named("greet").using(queue=queue).enqueue()
+    [warning] = _unknown_queues(memory, memory.store, ["typo"])
+    assert warning.endswith("'i', 'j', and others")
+
+
+def test_few_warnings_name_the_stored_schedules_that_are_skipped(clock, monkeypatch, caplog):
+    monkeypatch.setattr("rota.tasks.schedules.stored._MAX_WARNINGS", 2)
+    with Rota("memory://", clock=clock) as app:
+        poll = app.task(name="poll")(lambda: None)
+        for name in "abc":
+            poll.save_schedule(Every("1h", name=name))
+        for name in "abc":
+            poll.schedule(Every("1d", name=name))
+        clock.forward(3_600)
+        app.drain()
+    assert caplog.text.count("is skipped, because the code declares") == 2
+
+
+def test_the_count_of_missed_runs_is_bounded_and_the_latest_run_is_enqueued(clock, monkeypatch):
+    monkeypatch.setattr("rota.rules.schedules.runs._MAX_MISSED_COUNTED", 3)
+    runs = []
+    with Rota("memory://", clock=clock) as app:
+        app.task(name="poll")(lambda: runs.append(current_job().scheduled_at)).save_schedule("0 * * * *")
+        clock.forward(10 * 3_600)
+        app.drain()
+        assert (runs, app.schedules()[0].missed) == ([clock.now], 3)
+
+
+def test_the_streams_of_a_job_hold_ten_payloads():
+    emitted = []
+    with Rota("memory://", max_payload=1_024) as app:
+
+        @app.task(max_attempts=1)
+        def chatter() -> None:
+            for number in range(20):
+                current_job().emit("out", "x" * 900)
+                emitted.append(number)
+
+        job = chatter.enqueue()
+        app.drain()
+        assert (len(emitted), "would exceed 10,240 bytes" in job.refresh().row.reason) == (10, True)
+
+
+def test_steps_of_more_functions_than_are_cached_keep_their_types(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.steps.values._MAX_CODECS", 2)
+    values = []
+
+    def returning(value):
+        def step():
+            return value
+
+        step.__annotations__["return"] = type(value)
+        return step
+
+    given = [b"a", timedelta(1), {1}, "b"]
+
+    @memory.task(retry=0)
+    def workflow() -> None:
+        values.append([current_job().step(str(at), returning(value)) for at, value in enumerate(given)])
+        assert current_job().attempt > 1
+
+    workflow.enqueue()
+    memory.drain()
+    assert values == [given, given]
+
+
+def test_each_failed_item_of_a_large_call_keeps_the_end_of_its_log(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.logs.batch_calls._COPY_BYTES", 3 * 100)
+
+    @memory.batch(size=3, wait=0, max_attempts=1, job_logs="all")
+    def index(numbers: list[int]) -> None:
+        for line in range(9):
+            logging.getLogger("shop").warning("line %d", line)
+        raise ValueError
+
+    first, second, _ = (index.enqueue(number) for number in range(3))
+    memory.drain()
+    assert [line.text for line in second.logs()] == [f"line {line}" for line in range(9)]
+    memory.delete(first.id)
+    assert [line.text for line in second.logs()] == ["7 lines omitted", "line 7", "line 8"]
+
+
+def test_an_eager_app_forgets_its_oldest_outcomes(monkeypatch):
+    monkeypatch.setattr("rota.execution.eager.workflows._MAX_OUTCOMES", 2)
+    ran = []
+    with Rota("memory://", eager=True) as app:
+        note = app.task(name="note")(lambda number: ran.append(number))
+        oldest, _, newest = (note.enqueue(number) for number in range(3))
+        note.using(after=newest.id).enqueue(3)
+        with pytest.raises(RotaError, match=f"no job {oldest.id} has finished in eager mode"):
+            note.using(after=oldest.id).enqueue(4)
+    assert ran == [0, 1, 2, 3]
+
+
+def test_the_inputs_of_a_step_count_as_plain_only_within_the_bounds(monkeypatch):
+    monkeypatch.setattr("rota.execution.steps.inputs._MAX_VALUES", 4)
+    monkeypatch.setattr("rota.execution.steps.inputs._MAX_DEPTH", 3)
+    assert [_are_plain([value]) for value in ([1, [2, 3]], [1, [2, 3, 4]], [[[1]]])] == [True, False, False]
+
+
+def test_the_warning_of_a_shorter_retention_counts_the_tasks_that_it_does_not_name(monkeypatch, caplog):
+    monkeypatch.setattr("rota.tasks.declaration.stored._MAX_LOGGED_TASKS", 2)
+    _log_shortened(*({task: {State.FAILED: seconds * SECOND} for task in "abcde"} for seconds in (60, 30)))
+    assert "for a, b and 3 more: older jobs will be deleted" in caplog.text
+
+
+def test_the_oldest_history_is_dropped_while_the_store_takes_none(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.history.recorder._MAX_UNSENT", 2)
+    recorder = HistoryRecorder.of(memory.store, True, memory.now, resends=True)
+    recorder._unsent = {(minute, "default", "greet"): Activity(succeeded=1) for minute in (2, 1, 3)}
+    recorder._sum_up({})
+    assert sorted(minute for minute, _, _ in recorder._unsent) == [2, 3]
+
+
+def test_the_record_of_a_child_is_compared_whole_if_it_has_many_fields(monkeypatch):
+    monkeypatch.setattr("rota.tasks.steps.children._MAX_FIELDS", 2)
+    assert _fields({"b": 2, "a": 1}) == [{"a": 1}, {"b": 2}]
+    assert _fields({"a": 1, "b": 2, "c": 3}) == [{"a": 1, "b": 2, "c": 3}]
