@@ -9,6 +9,7 @@ from rota.admin import limit_jobs
 from rota.admin.dependencies.followers import first_cause
 from rota.admin.dependencies.graph import graph_of
 from rota.admin.effects import effects_of
+from rota.admin.health.problems.hangs import oldest_job
 from rota.admin.health.problems.kinds import join_names
 from rota.admin.health.problems.tenants import _without_tenant
 from rota.admin.messages.inbox import check_message
@@ -17,8 +18,9 @@ from rota.admin.search import Search, search_jobs
 from rota.admin.transfer.endpoints import Endpoint
 from rota.admin.transfer.verify import _job_differences
 from rota.admin.workers import describe_workers
-from rota.model import WorkerRow
+from rota.model import Count, State, WorkerRow
 from rota.rules.tenants import SCOPED
+from rota.tasks.blocking_wait import _needed
 from support.app_helpers import joined
 
 on_sqlite = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
@@ -208,3 +210,28 @@ def test_the_search_for_names_without_a_tenant_skips_those_of_tenants_and_gives_
     names = [*(("a", f"{SCOPED}:{number}") for number in range(9)), ("b", "1"), ("b", "2"), ("b", "3")]
     pages = _without_tenant(lambda after: [name for name in names if name > after][:2], ("", ""))
     assert list(pages) == [[("b", "1"), ("b", "2")]]
+
+
+def test_the_health_check_takes_the_newest_job_if_a_short_scan_misses_the_oldest(memory, monkeypatch):
+    jobs = [memory.send(task) for task in ("other", "other", "late", "late")]
+    count = Count("default", "late", State.QUEUED, 2, 0)
+    assert oldest_job(memory.store, count).id == jobs[2].id
+    monkeypatch.setattr("rota.admin.health.problems.hangs._MAX_SCANNED", 0)
+    assert oldest_job(memory.store, count).id == jobs[3].id
+
+
+def test_the_search_for_a_deadlock_reads_only_the_nearest_jobs(memory, monkeypatch):
+    monkeypatch.setattr("rota.tasks.blocking_wait._MAX_JOBS", 2)
+    jobs = chain(memory, 3)
+    assert [row.id for row in _needed(memory, jobs[2].id)] == [jobs[2].id, jobs[1].id]
+
+
+def test_a_summary_of_many_points_loses_no_attempt_in_its_sparkline(clocked, clock, monkeypatch):
+    monkeypatch.setattr("rota.admin.history._SPARKLINE", 2)
+    greet = clocked.task(name="greet")(lambda: None)
+    for _ in range(3):
+        greet.enqueue()
+        clocked.drain()
+        clock.forward(120)
+    [summary] = clocked.history_by("task", 600)
+    assert (len(summary.attempts), sum(summary.attempts)) == (2, 3)

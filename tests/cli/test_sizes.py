@@ -7,6 +7,8 @@ import logging
 import re
 import shlex
 from collections.abc import Iterator
+from pathlib import Path
+from types import ModuleType
 from typing import Literal
 
 import pytest
@@ -14,11 +16,13 @@ import pytest
 from cli.conftest import Call
 from cli.test_rows import read
 from rota import Every, Rota, current_job
+from rota.cli.loader.find_app import _describe_apps
 from rota.cli.output.log_writer import BackgroundHandler
 from rota.errors import ArgumentsError
 from rota.execution.lost_exceptions import warn
 from rota.model import NewJob
 from rota.tasks.current_job import attempt_of
+from support.patience import PATIENCE
 
 
 @pytest.fixture
@@ -76,13 +80,14 @@ def test_an_ambiguous_end_of_an_id_counts_all_its_jobs(app: Rota, call: Call) ->
 
 def test_log_lines_beyond_the_buffer_are_dropped_and_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.cli.output.log_writer._MAX_PENDING", 2)
+    monkeypatch.setattr("rota.cli.output.log_writer._FLUSH_TIMEOUT", PATIENCE)
     handler = BackgroundHandler(stream := io.StringIO(), logging.LogRecord.getMessage)
     with handler._writing:  # as while the stream blocks
         for number in range(5):
             handler.handle(logging.makeLogRecord({"msg": f"line {number}"}))
     handler.stop()
     assert re.findall(r"line \d", stream.getvalue()) == ["line 0", "line 1"]
-    assert re.search(r"\b3 .*dropped|dropped 3 ", stream.getvalue())
+    assert "3 log lines were dropped" in stream.getvalue()
 
 
 def test_json_lines_with_too_many_different_keys_are_refused(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -130,3 +135,11 @@ def test_a_change_by_search_shows_its_first_jobs_and_reaches_all(
     result = call.result("jobs", "cancel", "--status", "queued", "--search", "ada")
     assert (result.stderr.count("  queued  greet  "), "Cancel 3 jobs" in questions[0]) == (2, True)
     assert [job.refresh().status for job in jobs] == ["cancelled"] * 3
+
+
+def test_the_error_of_a_package_without_an_app_lists_eight_modules(tmp_path: Path) -> None:
+    package = ModuleType("shop")
+    package.__path__ = [str(tmp_path)]
+    for name in "abcdefghi":
+        (tmp_path / f"{name}.py").touch()
+    assert _describe_apps(package).endswith("shop.g, shop.h")

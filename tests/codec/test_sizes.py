@@ -16,11 +16,14 @@ from rota.codec import signal_types
 from rota.codec.failures import failure_of, format_stack
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.remote_errors import describe_error
+from rota.codec.signal_types import SignalType
 from rota.codec.steps.arguments import StepArguments
 from rota.codec.steps.errors import restore_error, save_error
 from rota.codec.typed_json import RefusedJson, check_typed
 from rota.codec.values import brief
+from rota.files.columns import listed
 from rota.model.control import Halt
+from rota.tasks.declaration.decorators import _layers
 from rota.tasks.job_record import decode_payload
 from rota.testing.assertions.values import diff_lines
 
@@ -191,3 +194,23 @@ def test_a_saved_error_has_the_body_of_a_response_only_if_that_is_small(monkeypa
     assert (small.text, large.status_code) == ("busy", 503)
     with pytest.raises(Halt, match="saved without"):
         str(large.text)
+
+
+def test_the_long_name_and_outline_of_a_type_are_cut(monkeypatch):
+    monkeypatch.setattr("rota.codec.signal_types._MAX_NAME", 10)
+    monkeypatch.setattr("rota.codec.signal_types._MAX_OUTLINE", 20)
+    kind = make_dataclass("Approval" * 3, [(f"field{number}", int) for number in range(5)])
+    name, outline = str(msgspec.json.decode(signal_types.describe_type(kind), type=SignalType)).split(" as ")
+    assert (name, len(outline), outline[-1]) == ("ApprovalA…", 20, "…")
+
+
+def test_a_function_that_wraps_itself_has_a_bounded_number_of_layers():
+    def task() -> None: ...
+
+    task.__wrapped__ = task
+    assert len(_layers(task)) == 50
+
+
+def test_an_error_lists_twenty_columns():
+    names = [str(number) for number in range(21)]
+    assert (listed(names[:20])[-10:], listed(names)[-7:]) == ("'18', '19'", "'19', …")

@@ -11,6 +11,8 @@ from rota._utils.clock import SECOND
 from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.steps.inputs import _are_plain
 from rota.model import Activity, State
+from rota.model.history import HistoryRange
+from rota.rules.history.rollup import PENDING
 from rota.tasks.declaration.stored import _log_shortened
 from rota.tasks.steps.children import _fields
 from rota.worker.backoff import Backoff
@@ -176,3 +178,14 @@ def test_the_record_of_a_child_is_compared_whole_if_it_has_many_fields(monkeypat
     monkeypatch.setattr("rota.tasks.steps.children._MAX_FIELDS", 2)
     assert _fields({"b": 2, "a": 1}) == [{"a": 1}, {"b": 2}]
     assert _fields({"a": 1, "b": 2, "c": 3}) == [{"a": 1, "b": 2, "c": 3}]
+
+
+def test_pending_history_is_rolled_up_once_there_is_much_of_it(clock, monkeypatch):
+    monkeypatch.setattr("rota.execution.history.recorder._MAX_PENDING", 3)
+    with Rota("memory://", clock=clock) as app:
+        greet, pending = app.task(name="greet")(lambda: None), []
+        for _ in range(7):
+            greet.enqueue()
+            app.drain()
+            pending.append(len(app.store.read_history([HistoryRange(PENDING)], app.now())[1]))
+        assert (max(pending), app.history().total.succeeded) == (2, 7)

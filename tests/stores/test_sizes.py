@@ -1,0 +1,55 @@
+"""What a store does beyond the bounds at which a call gives up, estimates or changes its query."""
+
+import pytest
+
+from rota import Rota
+from rota.admin.search import Search, search_jobs
+from rota.model import State
+from support.apps import app, clock, clocked
+
+__all__ = ["app", "clock", "clocked"]
+
+on_redis = pytest.mark.parametrize("store_url", ["redis"], indirect=True)
+on_sql = pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
+
+
+@on_sql
+def test_a_prune_deletes_a_bounded_number_of_kept_outcomes_and_the_next_goes_on(store_url, monkeypatch):
+    monkeypatch.setattr("rota.stores.sql.retention.store._KEPT_PAGE", 2)
+    monkeypatch.setattr("rota.stores.sql.retention.store._MAX_KEPT_PAGES", 2)
+    with Rota(store_url, keep_succeeded=0) as app:
+        part = app.task(name="part")(lambda: None)
+        with app.together():
+            parents = [part.enqueue() for _ in range(5)]
+            follower = part.using(after=parents, queue="later").enqueue()
+        app.drain(["default"])
+        follower.cancel()
+        app.delete(follower.id)
+        left = []
+        for _ in range(2):
+            app.store.prune({}, 10)
+            left.append(sum(app.store.kept_outcome(job.id) is not None for job in parents))
+    assert left == [1, 0]
+
+
+@on_sql
+def test_finished_jobs_beyond_the_sample_of_the_oldest_are_counted_exactly(clocked, clock, monkeypatch):
+    monkeypatch.setattr("rota.stores.sql.search.store._OLDEST_SAMPLE", 1)
+    jobs = []
+    for task in "abb":
+        jobs.append(job := clocked.send(task))
+        job.cancel()
+        clock.forward(60)
+    first, second, _ = (job.refresh().row.due for job in jobs)
+    counts = sorted((each.task, each.jobs, each.oldest) for each in clocked.store.finished_counts())
+    assert counts == [("a", 1, first), ("b", 2, second)]
+
+
+@on_redis
+def test_a_search_scans_all_jobs_when_the_indexes_are_too_large_to_read(app, monkeypatch):
+    jobs = [app.send("greet", name=name) for name in ("Grace", "Grace", "Bo", "Grace")]
+    jobs[1].cancel()
+    monkeypatch.setattr("rota.stores.redis.search.reads._MAX_INDEX_SIZE", 2)
+    monkeypatch.setattr("rota.stores.redis.search.reads._indexed", lambda *_: pytest.fail("the indexes were read"))
+    page = search_jobs(app.store, Search((State.QUEUED,), query="grace"))
+    assert [row.id for row in page.jobs] == [jobs[3].id, jobs[0].id]
