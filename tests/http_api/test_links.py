@@ -2,6 +2,7 @@
 
 import time
 from contextlib import suppress
+from uuid import UUID
 
 import pytest
 from starlette.testclient import TestClient
@@ -31,7 +32,7 @@ def ask(memory):
 
 def test_a_link_allows_one_thing_on_one_job_until_it_expires(memory, client, ask, monkeypatch):
     job, other, links = ask.enqueue(), ask.enqueue(), Links(OLD)
-    read, send = links.job(job), links.signal(job, "a/b c", value=False)
+    read, send = links.job(UUID(job.id)), links.signal(job, "a/b c", value=False)
     query, path = read.partition("?")[2], f"/v1/jobs/{job.id}"
     refused = [
         client.get(read.replace(job.id, other.id)),

@@ -143,11 +143,20 @@ def test_a_declaration_that_cannot_do_what_it_says_is_explained(app, caplog, opt
     assert [advice in message for message in caplog.messages] == ([True] if advice else [])
 
 
+def test_one_warning_hides_no_other(app, caplog):
+    app.task(key="number", retry=3)(note)
+    assert len(caplog.messages) == 2
+
+
+def test_a_confirmed_single_key_stays_the_same_key(app, caplog):
+    assert app.task(key=lambda number: "number")(note).enqueue(1).key == "number"
+    assert caplog.messages == []
+
+
 def test_schedules_as_other_libraries_write_them_get_the_remedy(app):
     task = app.task(note)
-    for tasks in (app, Blueprint()):
-        with pytest.raises(AttributeError, match=r"then call task\.schedule"):
-            tasks.schedule("0 3 * * *")
+    with pytest.raises(AttributeError, match=r"then call task\.schedule"):
+        app.schedule("0 3 * * *")
     with pytest.raises(TypeError, match=r"task\.using\(delay=…\)\.enqueue"):
         task.schedule(args=(1,), delay=60)
     with pytest.raises(ArgumentsError, match=r"task\.using\(run_at=…\)\.enqueue"):

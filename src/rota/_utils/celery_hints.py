@@ -91,7 +91,7 @@ _OTHERS: dict[Place, dict[str, str]] = {
         "retry_delay": "use retry=, as in retry='10s'",
         **dict.fromkeys(("cron", "schedule", "every"), _PERIODIC),
     },
-    "app attribute": dict.fromkeys(("periodic", "periodic_task", "schedule", "cron"), _PERIODIC),
+    "app attribute": dict.fromkeys(("periodic", "periodic_task", "schedule"), _PERIODIC),
     "periodic": {
         "delay": "use task.using(delay=…).enqueue(…), because schedule declares a periodic job",
         "eta": "use task.using(run_at=…).enqueue(…), because schedule declares a periodic job",

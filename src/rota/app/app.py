@@ -465,8 +465,9 @@ class Rota:
         return redaction.Redactor(self.tasks)
 
     def _warn_of(self, task: Task[..., Any, Any]) -> None:
-        if task._warning is not None and all(other._warning != task._warning for other in self.tasks.values()):
-            log.warning("%s", task._warning)
+        for warning in filter(None, task._warnings):
+            if all(warning not in other._warnings for other in self.tasks.values()):
+                log.warning("%s", warning)
         for limit in task._unnamed_rates:
             sharing = (each for each in self.tasks.values() if any(limit is own for own in each._unnamed_rates))
             if (other := next((each for each in sharing if each.name != task.name), None)) is not None:
@@ -1603,7 +1604,7 @@ def new_task(
             error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
         raise
     subject = task.name if "retry" in given else "defaults"
-    task._warning = _key_warning(task, options.get("key")) or _retry_warning(subject, options, task.policy)
+    task._warnings = _key_warning(task, options.get("key")), _retry_warning(subject, options, task.policy)
     task._unnamed_rates = unnamed_rates(given.get("rate"))
     return task
 
@@ -1614,7 +1615,7 @@ def _key_warning(task: Task[..., Any, Any], key: object) -> str | None:
         if isinstance(key, str) and key in read_signature(task.function).parameters:
             return (
                 f"{task.name}: key={key!r} is one key for all its jobs, whatever their argument {key}: write "
-                f"key=lambda {key}: {key} for a key per value, or use another text to confirm a single key"
+                f"key=lambda {key}: {key} for a key per value, or key=lambda {key}: {key!r} to confirm a single key"
             )
     return None
 
@@ -1630,7 +1631,7 @@ def _retry_warning(subject: str, options: dict[str, Any], policy: object) -> str
             case retry_policies.Exponential(base, cap=retry_policies.Exponential.cap) if in_seconds(base) >= in_seconds(
                 each.cap
             ):
-                return f"{subject}: its Exponential always waits an hour, which is the default cap: pass a larger cap"
+                return f"{subject}: its Exponential always waits an hour, which is its cap: pass a larger cap"
             case retry_policies.Waits(delays) if len(delays) >= attempts and "max_attempts" not in options:
                 return (
                     f"{subject}: retry has {len(delays)} delays, but {attempts} attempts use only the first {attempts - 1}: "

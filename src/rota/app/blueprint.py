@@ -9,7 +9,7 @@ from weakref import WeakKeyDictionary
 
 from msgspec.structs import replace
 
-from rota._utils.celery_hints import hint_attributes, hint_keywords
+from rota._utils.celery_hints import hint_keywords
 from rota.app.app import Rota, TrialApp, checked_defaults, new_task
 from rota.app.includes import Includable, including_apps, preferred_apps
 from rota.errors import ConfigError
@@ -23,7 +23,6 @@ from rota.tasks.schedules.registry import Entry
 from rota.tasks.task import Task, TaskDefaults
 
 
-@hint_attributes("app attribute", on_class=False)
 class Blueprint(Includable):
     """Collects tasks, their schedules, hooks and resources until an app includes them with `Rota.include`.
 

@@ -12,11 +12,12 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import Any
 from urllib.parse import quote
+from uuid import UUID
 
 import msgspec
 
 from rota._utils.clock import SECOND, to_duration
-from rota._utils.ids import is_id
+from rota._utils.ids import id_text, is_id
 from rota.errors import ConfigError
 from rota.http.problems import HttpError
 from rota.rules.options import check_name
@@ -62,16 +63,16 @@ class Links:
             raise ConfigError(f"url={url!r}: pass the address of the API, without a query or fragment")
         self._keys, self._url = [str(each).encode(errors="surrogatepass") for each in secrets], url.rstrip("/")
 
-    def job(self, job: Job[Any] | str, *, expires: float | timedelta | str = "1h") -> str:
+    def job(self, job: Job[Any] | str | UUID, *, expires: float | timedelta | str = "1h") -> str:
         """Return a link that reads the job. Append `&wait=20` to wait for its end."""
         return self._link(job, "", None, expires)
 
-    def events(self, job: Job[Any] | str, *, expires: float | timedelta | str = "1h") -> str:
+    def events(self, job: Job[Any] | str | UUID, *, expires: float | timedelta | str = "1h") -> str:
         """Return a link for an `EventSource`. Its signature is also valid for reading the job."""
         return self._link(job, "/events", None, expires)
 
     def signal(
-        self, job: Job[Any] | str, name: str, *, value: object = msgspec.UNSET, expires: float | timedelta | str = "1h"
+        self, job: Job[Any] | str | UUID, name: str, *, value: object = msgspec.UNSET, expires: float | timedelta | str = "1h"
     ) -> str:
         """Return a link to which a `POST` sends this signal, with its body as the value.
 
@@ -89,9 +90,9 @@ class Links:
         return self._link(job, f"/signals/{quote(name, safe='')}", name, expires, fixed)
 
     def _link(
-        self, job: Job[Any] | str, path: str, signal: str | None, expires: float | timedelta | str, value: bytes = b""
+        self, job: Job[Any] | str | UUID, path: str, signal: str | None, expires: float | timedelta | str, value: bytes = b""
     ) -> str:
-        id = job.id if isinstance(job, Job) else job
+        id = job.id if isinstance(job, Job) else id_text(job)
         if not is_id(id):
             raise ConfigError(f"job={job!r}: pass a job or its id")
         if (duration := to_duration(expires, "expires")) <= 0:

@@ -571,8 +571,8 @@ class Task(BoundTask[P, R], Generic[P, R, C_co]):
 
     batching: Batching | None = None
     """Set for a task that `Rota.batch` has declared."""
-    _warning: str | None = None
-    """A likely mistake in the task's options, which the app logs once."""
+    _warnings: tuple[str | None, ...] = ()
+    """For each check of the task's options, the likely mistake that it found, if any. The app logs each once."""
     _unnamed_rates: tuple[Limit, ...] = ()
     """The rate limits without a name that the task's own declaration has, not its defaults."""
     _remake: Callable[[Any], Task[..., Any, Any]] | None = None
