@@ -1,14 +1,18 @@
 """What the admin calls return beyond their bounds on what they read and list."""
 
 import shutil
+from typing import Literal
 
 import pytest
 
 from rota import ConfigError, Every, Rota, StoreError, Transition, current_job
 from rota.admin import limit_jobs
+from rota.admin.arguments import _validate
+from rota.admin.batches import running_jobs
 from rota.admin.dependencies.followers import first_cause
 from rota.admin.dependencies.graph import graph_of
 from rota.admin.effects import effects_of
+from rota.admin.failures import failure_groups
 from rota.admin.health.problems.hangs import oldest_job
 from rota.admin.health.problems.kinds import join_names
 from rota.admin.health.problems.tenants import _without_tenant
@@ -16,11 +20,16 @@ from rota.admin.messages.inbox import check_message
 from rota.admin.schedules import stored_samples
 from rota.admin.search import Search, search_jobs
 from rota.admin.transfer.endpoints import Endpoint
+from rota.admin.transfer.preflight import check_no_new_jobs
 from rota.admin.transfer.verify import _job_differences
 from rota.admin.workers import describe_workers
-from rota.model import Count, State, WorkerRow
+from rota.errors import ArgumentsError
+from rota.metrics.snapshot import _due_schedules
+from rota.model import Count, NewJob, State, WorkerRow
 from rota.rules.tenants import SCOPED
+from rota.stores.fallback import Feature, _Replacements
 from rota.tasks.blocking_wait import _needed
+from stores.test_custom_stores import CustomStore
 from support.app_helpers import joined
 
 on_sqlite = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
@@ -235,3 +244,85 @@ def test_a_summary_of_many_points_loses_no_attempt_in_its_sparkline(clocked, clo
         clock.forward(120)
     [summary] = clocked.history_by("task", 600)
     assert (len(summary.attempts), sum(summary.attempts)) == (2, 3)
+
+
+def test_the_warning_of_a_stray_message_reads_only_the_latest_waits(memory, monkeypatch):
+    monkeypatch.setattr("rota.admin.messages.signal_checks._MAX_READ", 1)
+
+    @memory.task
+    def ask() -> None:
+        current_job().wait_any("a", "b")
+        current_job().wait_any("c", "d")
+
+    job = ask.enqueue()
+    memory.drain()
+    job.signal("b")
+    memory.drain()
+    assert check_message(memory.store, job.id, "c").warning is None
+    assert check_message(memory.store, job.id, "a").warning.endswith("it waits for 'c', 'd'")
+
+
+@on_sqlite
+def test_a_transfer_looks_for_the_targets_own_jobs_among_its_newest(app, tmp_path, sqlite_tables, monkeypatch):
+    monkeypatch.setattr("rota.admin.transfer.preflight._SAMPLE_SIZE", 2)
+    jobs = [NewJob(f"01900000-0000-7000-8000-{number:012}", "greet", "default", "{}") for number in range(4)]
+    app.store.insert(jobs[1:3])
+    with Rota(f"sqlite:///{shutil.copy(sqlite_tables, tmp_path / 'target.db')}") as target:
+        target.store.insert(jobs[:3])
+        check_no_new_jobs(Endpoint(app.store), Endpoint(target.store))
+        target.store.insert(jobs[3:])
+        with pytest.raises(StoreError, match="has jobs of its own"):
+            check_no_new_jobs(Endpoint(app.store), Endpoint(target.store))
+
+
+def test_the_search_for_halted_jobs_of_a_custom_store_reads_the_latest_failures(clocked, clock, monkeypatch):
+    monkeypatch.setattr("rota.stores.fallback._MAX_EXAMINED", 2)
+    step, ids = clocked.task(name="step", max_attempts=1)(lambda: 1 / 0), []
+    for sequence in "abc":
+        ids.append(step.using(sequence=sequence, halt=True).enqueue().id)
+        clocked.drain()
+        clock.forward(1)
+    assert _Replacements(clocked.store).blocking_halted(10) == [ids[2], ids[1]]
+
+
+def test_the_failures_of_a_store_that_cannot_scan_are_reported_as_incomplete(memory, monkeypatch):
+    monkeypatch.setattr("rota.admin.failures._MAX_FAILURES_WITHOUT_SCAN", 2)
+    memory.task(name="broken", max_attempts=1)(lambda: 1 / 0).enqueue_many([()] * 5)
+    memory.drain()
+    custom = CustomStore(memory.store, {name for name in dir(memory.store) if name[0] != "_"} - set(Feature.SCAN.value))
+    whole, cut = failure_groups(memory.store), failure_groups(custom)
+    assert (whole.scanned, whole.complete, cut.scanned < 5, cut.complete) == (5, True, True, False)
+
+
+def test_the_list_of_running_jobs_stops_reading_after_many_items_of_batch_tasks(memory, monkeypatch):
+    monkeypatch.setattr("rota.admin.batches._MAX_ITEMS", 2)
+    monkeypatch.setattr("rota.admin.batches._PAGE", 2)
+    seen = []
+
+    @memory.batch(size=5, wait=0)
+    def index(numbers: list[int]) -> None:
+        seen.extend(job.id for job in running_jobs(memory.store, 10).jobs)
+
+    ids = [index.enqueue(number).id for number in range(5)]
+    memory.drain()
+    assert seen in ([ids[4]], [ids[4], ids[3]])
+
+
+def test_the_metric_of_due_schedules_counts_a_bounded_number_of_stored_ones(clocked, clock, monkeypatch):
+    monkeypatch.setattr("rota.metrics.snapshot._MAX_DUE", 2)
+    poll = clocked.task(name="poll")(lambda: None)
+    for name in "abc":
+        poll.save_schedule(Every("1h", name=name))
+    clock.forward(3_600)
+    assert _due_schedules(clocked, [], clocked.now()) == {"default": 2}
+
+
+def test_an_error_that_quotes_only_the_start_of_a_secret_is_replaced(memory):
+    @memory.task(name="login")
+    def login(token: Literal["none"]) -> None: ...
+
+    row = memory.send("login", token="correct horse battery").refresh().row
+    with pytest.raises(ArgumentsError, match="a secret argument does not fit"):
+        _validate(memory, row, ["correct horse, and an end that the error lacks"])
+    with pytest.raises(ArgumentsError, match="correct horse battery"):
+        _validate(memory, row, ["correct house"])

@@ -4,13 +4,23 @@ from __future__ import annotations
 
 import html
 import re
+from types import SimpleNamespace
+from typing import Any
 
 import pytest
 from werkzeug.test import TestResponse
 
+from admin.health.test_job_problems import sample
 from dashboard.shop import client_of, follow, listed, text
 from rota import Abandon, Every, Limit, Rota, current_job
+from rota._utils.clock import SECOND
+from rota.admin.dependencies.followers import cancelled_followers
+from rota.admin.dependencies.graph import Member, Node
+from rota.dashboard.forecasts import Forecaster
+from rota.dashboard.graph import _box
+from rota.model import State, Waiting
 from support.app_helpers import admitted
+from support.apps import Clock
 
 
 def section(page: TestResponse, id: str) -> str:
@@ -145,3 +155,46 @@ def test_a_limit_lists_its_fullest_keys_and_counts_all(memory: Rota, monkeypatch
     admitted(memory, slots=6)
     page = client_of(memory).get("/limits")
     assert (row_names(html.unescape(page.text)), "The 2 fullest of 3 keys" in text(page)) == (['"c"', '"b"'], True)
+
+
+def test_the_page_of_limits_lists_a_bounded_number_of_idle_keys(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.dashboard.views.limits._MAX_IDLE", 2)
+    memory.task(name="sync", concurrency=Limit(1, key=lambda shop: shop, name="shops"))(lambda shop: None)
+    for shop in "abc":
+        memory.set_limit("shops", 2, key=shop)
+    assert row_names(html.unescape(client_of(memory).get("/limits").text)) == ['"a"', '"b"']
+
+
+@pytest.mark.parametrize(("view", "path"), [("arguments", "arguments?"), ("from_step", "from-step?step=a&")])
+def test_a_retry_offers_the_followers_without_reading_them_all(
+    memory: Rota, monkeypatch: pytest.MonkeyPatch, view: str, path: str
+) -> None:
+    monkeypatch.setattr(f"rota.dashboard.views.{view}._MAX_FOLLOWERS", 1)
+    read: list[int] = []
+
+    def counted(*args: Any) -> Any:
+        edges, causes = cancelled_followers(*args)
+        read.append(len(causes))
+        return edges, causes
+
+    monkeypatch.setattr(f"rota.dashboard.views.{view}.cancelled_followers", counted)
+    job = memory.task(name="order", max_attempts=1)(lambda count: count / current_job().step("a", int)).enqueue(1)
+    memory.named("mail").using(after=memory.named("ship").using(after=job).enqueue()).enqueue()
+    memory.drain()
+    page = client_of(memory).get(f"/jobs/{path}id={job.id}")
+    assert ("Also retry its cancelled followers" in page.text, read) == (True, [1])
+
+
+def test_the_box_of_a_large_group_drops_a_word_and_keeps_its_numbers() -> None:
+    nodes = [Node([Member("id", State.FAILED, None)], Waiting(total, total - 1, 1, 0)) for total in (10, 10_000)]
+    assert [_box(node, 0, 0).detail for node in nodes] == ["9 of 10 succeeded, 1 not", "9,999 of 10,000, 1 not"]
+
+
+def test_only_the_first_forecasts_of_a_page_account_for_arrivals(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.dashboard.forecasts._MAX_TRENDS", 1)
+    with Rota("memory://", clock=(clock := Clock())) as app:
+        sample(app, 500)
+        clock.forward(120)
+        forecaster = Forecaster(SimpleNamespace(app=app, store=app.store, now=app.now()))
+        first, second = (forecaster.forecast("default", 600, 100, []) for _ in range(2))
+    assert (first.is_growing, second.is_growing, second.empty_in) == (True, False, 360 * SECOND)

@@ -11,7 +11,7 @@ from pathlib import Path
 TESTS = Path(__file__).parents[1]
 
 ONLY_QUICK = {
-    "admin/health": ("alerts", "outages", "severities"),
+    "admin/health": ("alerts", "outages", "severities", "sizes"),
     "celery_backend": ("main_path",),
     "cli": ("help", "imports", "jobs", "reference", "sizes"),
     "dashboard": ("actions", "request_checks", "sizes"),
