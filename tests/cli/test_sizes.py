@@ -3,26 +3,49 @@
 from __future__ import annotations
 
 import io
+import json
 import logging
 import re
 import shlex
 from collections.abc import Iterator
 from pathlib import Path
+from random import Random
+from tempfile import SpooledTemporaryFile
 from types import ModuleType
-from typing import Literal
+from typing import Any, Literal
 
 import pytest
 
 from cli.conftest import Call
+from cli.test_alerts import Webhook, hook, watcher
+from cli.test_rehearse import code, fill
 from cli.test_rows import read
 from rota import Every, Rota, current_job
+from rota._utils.clock import SECOND
+from rota.admin.health.problems.kinds import Problem, ProblemKind
+from rota.admin.schedules import _next_runs, stored_samples
+from rota.cli.backfill.source import Source
+from rota.cli.commands.top.render import _allocate_rows
+from rota.cli.commands.top.snapshot import take_snapshot
+from rota.cli.demo.run import Frame
+from rota.cli.demo.sample_history import _histogram
+from rota.cli.demo.screen import TerminalDisplay
+from rota.cli.demo.workers import WorkerProcess
 from rota.cli.loader.find_app import _describe_apps
+from rota.cli.loader.imports import AppNotFound, _module_of_file
+from rota.cli.output.humanize import short_id
 from rota.cli.output.log_writer import BackgroundHandler
+from rota.cli.output.progress import _PlainProgress
+from rota.cli.output.tables import _minimum, name_column
 from rota.errors import ArgumentsError
 from rota.execution.lost_exceptions import warn
-from rota.model import NewJob
+from rota.files import ReadOptions
+from rota.model import NewJob, State
 from rota.tasks.current_job import attempt_of
+from support.apps import Clock
 from support.patience import PATIENCE
+
+__all__ = ["code", "hook"]
 
 
 @pytest.fixture
@@ -143,3 +166,184 @@ def test_the_error_of_a_package_without_an_app_lists_eight_modules(tmp_path: Pat
     for name in "abcdefghi":
         (tmp_path / f"{name}.py").touch()
     assert _describe_apps(package).endswith("shop.g, shop.h")
+
+
+def test_a_schedule_has_its_next_five_runs(app: Rota) -> None:
+    app.task(name="poll")(lambda: None).save_schedule(Every("1h"))
+    [schedule] = stored_samples(app.store)
+    first = schedule.state.next_at
+    assert _next_runs(schedule.state) == [first + hours * 3_600 * SECOND for hours in range(5)]
+
+
+@pytest.mark.parametrize(("length", "rows"), [(30, 2), (200, 1)])
+def test_a_backfill_of_large_rows_has_fewer_in_a_transaction(
+    app: Rota, monkeypatch: pytest.MonkeyPatch, length: int, rows: int
+) -> None:
+    monkeypatch.setattr("rota.cli.backfill.source._CHUNK_SIZE", 100)
+
+    @app.task
+    def greet(name: str) -> None: ...
+
+    source = Source(io.BytesIO(f"name\nAda\n{'x' * length}\nBo\n".encode()), ReadOptions(), greet.using(), {})
+    source.check()
+    assert (source.total, source.chunk) == (3, rows)
+
+
+def test_the_api_refuses_a_short_token(call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.cli.commands.api.load_app", lambda _: Rota("memory://"))  # refused next, so nothing is served
+    for length, error in ((15, "16 or more random characters"), (16, "use a persistent store")):
+        monkeypatch.setenv("ROTA_API_TOKEN", f" {'t' * length} ")
+        assert error in call.result("api").stderr
+
+
+def test_a_value_that_is_too_long_to_read_is_shown_without_its_secret(
+    app: Rota, call: Call, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.cli.commands.jobs.list._MAX_READ", 60)
+    shown = call("jobs", "show", app.send("login", password="hunter2", note="x" * 100, last="unread").id)
+    assert ("login" in shown, "hunter2" in shown, "unread" in shown) == (True, False, False)
+
+
+def test_a_rehearsal_reports_all_jobs_from_a_file_when_they_outgrow_the_memory(
+    url: str, call: Call, code: Any, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.cli.commands.jobs.rehearse._SPOOL_SIZE", 10)
+    files: list[Any] = []
+    monkeypatch.setattr(
+        "rota.cli.commands.jobs.rehearse.SpooledTemporaryFile",
+        lambda *args, **options: files.append(SpooledTemporaryFile(*args, **options)) or files[0],  # noqa: SIM115
+    )
+    ids = fill(url)
+    report = call(*code(url, "Grüezi"), "--json", status=1)
+    assert ([id in report for id in ids], json.loads(report)["fails"], files[0]._rolled) == ([True, True, False], 2, True)
+
+
+def test_a_rehearsal_sums_the_jobs_of_its_later_reasons(app: Rota, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.cli.commands.jobs.rehearse._MAX_REASONS", 1)
+    monkeypatch.setattr("rota.cli.commands.jobs.rehearse.load_app", lambda _: app)
+
+    @app.task(name="greet")
+    def greet(a: int = 0, b: int = 0, c: int = 0) -> None: ...
+
+    for name in "cbcac":
+        app.send("greet", **{name: "text"})
+    report = call.result("jobs", "rehearse").stdout
+    assert re.findall(r"greet: (\d) jobs.*\n  (for other reasons)?", report) == [("3", ""), ("2", "for other reasons")]
+
+
+def test_a_file_with_one_column_may_have_three_lines_of_title() -> None:
+    def greet(name: str) -> None: ...
+
+    assert read("Guests\n" * 3 + "name\nAda\n", greet) == [{"name": "Ada"}]
+    with pytest.raises(ArgumentsError, match="line 1 may be a row, but is above the header on line 5"):
+        read("Guests\n" * 4 + "name\nAda\n", greet)
+
+
+def test_a_long_row_is_read_whole_although_the_search_for_the_header_cuts_it() -> None:
+    def note(text: str, number: int) -> None: ...
+
+    assert read(f'text,number\n"{"x" * 100_001}",1\n', note) == [{"text": "x" * 100_001, "number": 1}]
+
+
+def test_a_confirmation_shows_the_start_of_long_arguments(app: Rota, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.cli.commands.jobs.bulk.confirm", lambda _: None)
+    app.send("greet", name="Ada" + "x" * 200)
+    shown = call.result("jobs", "cancel", "--status", "queued", "--search", "ada").stderr
+    assert [len(each) for each in re.findall("  queued  greet  (.*)", shown)] == [100]
+
+
+def test_a_confirmation_shows_the_start_of_a_long_error(app: Rota, call: Call) -> None:
+    @app.task(name="charge", max_attempts=1)
+    def charge() -> None:
+        raise ValueError("no way " * 50)
+
+    charge.enqueue()
+    app.drain()
+    asked = call.result("jobs", "retry", "--status", "failed", "--dry-run").output
+    assert re.findall(r"--error-group \w+\): (.*)", asked) == [f"ValueError: {'no way ' * 50}"[:200]]
+
+
+def test_the_error_of_a_directory_lists_five_files(tmp_path: Path) -> None:
+    (folder := tmp_path / "shop").mkdir()
+    for name in "fedcba":
+        (folder / f"{name}.py").touch()
+    with pytest.raises(AppNotFound, match=r"it has a.py, b.py, c.py, d.py, e.py\)"):
+        _module_of_file("shop/", tmp_path, "shop/")
+
+
+@pytest.mark.parametrize(("width", "header"), [(77, "queue status jobs"), (78, "queue scheduled queued")])
+def test_a_narrow_terminal_gets_a_row_for_each_queue_and_status(
+    app: Rota, call: Call, monkeypatch: pytest.MonkeyPatch, width: int, header: str
+) -> None:
+    monkeypatch.setattr("rota.cli.commands.stats.screen_width", lambda: width)
+    app.send("greet")
+    assert header in " ".join(call("stats").lower().split())
+
+
+@pytest.mark.parametrize(("width", "shown"), [(99, "end"), (100, "start-end")])
+def test_a_narrow_terminal_gets_the_end_of_an_id(monkeypatch: pytest.MonkeyPatch, width: int, shown: str) -> None:
+    monkeypatch.setattr("rota.cli.output.humanize.screen_width", lambda: width)
+    assert short_id("start-end") == shown
+
+
+def test_a_column_keeps_the_name_of_a_function_unless_that_is_very_long() -> None:
+    assert [_minimum(name_column("task"), [f"shop.{'f' * length}"]) for length in (24, 25, 60)] == [25, 26, 26]
+
+
+def test_top_drops_a_section_that_would_get_fewer_than_three_rows() -> None:
+    assert [_allocate_rows([60, 60], height) for height in (10, 9)] == [[3, 3], [7]]
+
+
+def test_top_reads_the_latest_failures(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.cli.commands.top.snapshot._FAILURES", 2)
+    with Rota("memory://", clock=(clock := Clock())) as clocked:
+        broken, ids = clocked.task(name="broken", max_attempts=1)(lambda: 1 / 0), []
+        for _ in range(3):
+            ids.append(broken.enqueue().id)
+            clocked.drain()
+            clock.forward(1)
+        assert [job.id for job in take_snapshot(clocked, 60).failures] == [ids[2], ids[1]]
+
+
+def test_progress_without_a_terminal_is_ten_lines(capsys: pytest.CaptureFixture[str]) -> None:
+    show = _PlainProgress()
+    for jobs in range(31):
+        show("copied", jobs, 30)
+    assert capsys.readouterr().err.splitlines() == [f"copied: {jobs} of 30 jobs" for jobs in range(3, 31, 3)]
+
+
+def test_the_history_of_the_demo_has_a_run_time_for_each_job_beyond_its_samples() -> None:
+    assert [_histogram(Random(0), count, 1).count for count in (39, 40, 95)] == [39, 40, 95]
+
+
+def demo_screen(**fields: Any) -> str:
+    """Return what the demo shows of a frame with these fields, on a large terminal."""
+    display = TerminalDisplay()
+    display._console.size = (120, 60)
+    empty = {"reports": [], "workers": [], "changed": [], "logs": []}
+    display.show(Frame(elapsed=1, states=dict.fromkeys(State, 1), done=1, total=2, retries=0, **empty | fields))
+    with display._console.capture() as shown:
+        display._console.print(display._live.renderable)
+    return shown.get()
+
+
+def test_the_demo_shows_its_latest_events(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("rota.cli.demo.screen._MAX_EVENTS", 2)
+    logs = [{"event": "failed", "task": task, "reason": "no"} for task in "abc"]
+    assert re.findall(r"(\w) failed for good", demo_screen(logs=logs)) == ["b", "c"]
+
+
+def test_the_demo_shows_the_reports_that_fit_below_its_workers() -> None:
+    workers = [WorkerProcess(f"w{number}", (), died_at=0) for number in range(3)]
+    shown = demo_screen(workers=workers, reports=[(f"r{number}", 0.5) for number in range(6)])
+    assert re.findall(r"\b[wr]\d\b", shown) == ["w0", "w1", "w2", "r0", "r1", "r2", "r3"]
+
+
+@pytest.mark.filterwarnings("ignore:.imghdr. is deprecated")  # Apprise imports it
+def test_many_problems_are_sent_in_several_messages(
+    app: Rota, hook: Webhook, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("rota.admin.health.alerts.watcher._MAX_LISTED", 2)
+    problems = [Problem(ProblemKind.FAILING, f"t{number} fails", task=f"t{number}") for number in range(3)]
+    watcher(app, lambda _: problems, hook, tmp_path / "state", paths="a").run_round()
+    assert [re.findall(r"t(\d) fails", each["message"]) for each in hook.at("/a")] == [["0", "1"], ["2"]]

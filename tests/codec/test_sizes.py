@@ -13,6 +13,7 @@ import pytest
 from rota._utils.log_records import plain
 from rota._utils.os_signals import is_terminated
 from rota.codec import signal_types
+from rota.codec.cells.numbers import Numbers
 from rota.codec.failures import failure_of, format_stack
 from rota.codec.mismatch import describe_mismatch
 from rota.codec.remote_errors import describe_error
@@ -21,11 +22,11 @@ from rota.codec.steps.arguments import StepArguments
 from rota.codec.steps.errors import restore_error, save_error
 from rota.codec.typed_json import RefusedJson, check_typed
 from rota.codec.values import brief
-from rota.files.columns import listed
+from rota.files.columns import _quoted, listed
 from rota.model.control import Halt
 from rota.tasks.declaration.decorators import _layers
 from rota.tasks.job_record import decode_payload
-from rota.testing.assertions.values import diff_lines
+from rota.testing.assertions.values import _lines, diff_lines
 
 
 def through(names, innermost):
@@ -214,3 +215,16 @@ def test_a_function_that_wraps_itself_has_a_bounded_number_of_layers():
 def test_an_error_lists_twenty_columns():
     names = [str(number) for number in range(21)]
     assert (listed(names[:20])[-10:], listed(names)[-7:]) == ("'18', '19'", "'19', …")
+
+
+def test_a_cell_with_a_hundred_digits_or_more_is_read_exactly():
+    assert [Numbers(None).integer("9" * digits) for digits in (99, 100, 300)] == [10**99 - 1, 10**100 - 1, 10**300 - 1]
+
+
+def test_a_long_column_name_is_cut_before_it_is_quoted():
+    assert _quoted("a " + "x" * 200) == f"'a {'x' * 98}'"
+
+
+def test_a_large_value_is_compared_as_json(monkeypatch):
+    monkeypatch.setattr("rota.testing.assertions.values._MAX_PFORMAT", 6)
+    assert [_lines(value, repr(value)) for value in ([None], [None, 1])] == [["[None]"], ["[", " null,", " 1", "]"]]

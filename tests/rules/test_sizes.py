@@ -3,10 +3,12 @@
 import pytest
 
 from rota import ConfigError
+from rota._utils.clock import SECOND
 from rota.model import Count, State
 from rota.rules.explain.occupancy import _listed
 from rota.rules.history.rollup import Batch, Index, roll_up
 from rota.rules.history.streaks import FailureRecord, Streak, merge
+from rota.rules.limits.sizes import Rate, read_rate
 from rota.rules.logs import last_entries
 from rota.rules.messages import any_label
 from rota.rules.search import parse_query
@@ -59,3 +61,8 @@ def test_the_jobs_of_the_tasks_that_an_explanation_does_not_list_are_summed(monk
     monkeypatch.setattr("rota.rules.explain.occupancy._MAX_LISTED", 1)
     counts = [Count("default", task, State.RUNNING, jobs, 0) for task, jobs in (("a", 4), ("b", 3), ("c", 2))]
     assert _listed(counts) == "4 jobs of a (queue 'default') and 5 more"
+
+
+def test_a_rate_with_many_digits_is_rounded_but_a_tiny_one_is_not_rounded_to_zero():
+    assert read_rate("0.3333333333333333/s") == Rate(1, 3 * SECOND)
+    assert read_rate("0.000000001/s") == Rate(1, 10**9 * SECOND)

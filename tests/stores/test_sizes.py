@@ -3,8 +3,13 @@
 import pytest
 
 from rota import Rota
+from rota.admin.failures import Partial
 from rota.admin.search import Search, search_jobs
-from rota.model import State
+from rota.model import State, WorkerRow
+from rota.stores.shared.declarations import declaration_row, declarations
+from rota.stores.shared.schedules import decode_all
+from rota.stores.shared.series import series_table
+from rota.stores.shared.worker_names import name_row, worker_labels
 from support.apps import app, clock, clocked
 
 __all__ = ["app", "clock", "clocked"]
@@ -53,3 +58,37 @@ def test_a_search_scans_all_jobs_when_the_indexes_are_too_large_to_read(app, mon
     monkeypatch.setattr("rota.stores.redis.search.reads._indexed", lambda *_: pytest.fail("the indexes were read"))
     page = search_jobs(app.store, Search((State.QUEUED,), query="grace"))
     assert [row.id for row in page.jobs] == [jobs[3].id, jobs[0].id]
+
+
+def workers(names):
+    return [WorkerRow(name, name, "here", 1, None, [], 1, 1, "1") for name in names]
+
+
+def test_the_name_of_a_worker_replaces_an_older_one_and_is_not_shown_for_it(app, monkeypatch):
+    monkeypatch.setattr("rota.stores.shared.worker_names._ROWS", 1)
+    for worker in workers("ab"):
+        series_table(app.store).put(name_row(worker))
+    assert worker_labels(app.store, {"a", "b"}, []) == {"b": "b at here"}
+
+
+def test_the_declaration_of_a_worker_replaces_an_older_one(app, monkeypatch):
+    monkeypatch.setattr("rota.stores.shared.declarations._ROWS", 1)
+    for worker in workers("ab"):
+        series_table(app.store).put(declaration_row(worker, [(worker.id, "daily")], 0))
+    assert [(each.worker.id, each.schedules) for each in declarations(app.store)] == [("b", [("b", "daily")])]
+
+
+@on_redis
+def test_the_retrying_jobs_of_a_task_are_partial_if_not_all_waiting_jobs_were_examined(app, monkeypatch):
+    monkeypatch.setattr("rota.stores.redis.search.failing._MAX_EXAMINED", 2)
+    broken, found = app.task(name="broken", retry="1h")(lambda: 1 / 0), []
+    for count in (2, 1):
+        broken.enqueue_many([()] * count)
+        app.drain()
+        found.append(app.store.failures_of(["broken"], None, 10, retrying=True))
+    assert [(len(jobs), isinstance(jobs, Partial)) for jobs in found] == [(2, False), (2, True)]
+
+
+def test_the_warning_of_a_corrupt_schedule_quotes_its_start(caplog):
+    assert decode_all(["§" * 300]) == []
+    assert caplog.text.count("§") == 200

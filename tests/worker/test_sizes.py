@@ -1,25 +1,40 @@
 """What a worker and a running job do beyond the bounds on what they remember, store and log."""
 
+import asyncio
 import logging
+import sqlite3
 import threading
+from contextlib import ExitStack, closing, contextmanager
 from datetime import timedelta
+from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
-from rota import Every, Rota, RotaError, current_job
+from rota import Every, Limit, Rota, RotaError, current_job
+from rota._introspection.blocking import nearby
 from rota._utils.clock import SECOND
+from rota.admin.steps.waits import marks_of
+from rota.app.rehearsal import _Thread
 from rota.execution.history.recorder import HistoryRecorder
+from rota.execution.limits.changes import requeue_held
+from rota.execution.stacks import _awaiting
 from rota.execution.steps.inputs import _are_plain
-from rota.model import Activity, State
+from rota.model import Activity, NewJob, State
 from rota.model.history import HistoryRange
 from rota.rules.history.rollup import PENDING
+from rota.tasks.declaration.names import _notebook_name
 from rota.tasks.declaration.stored import _log_shortened
-from rota.tasks.steps.children import _fields
+from rota.tasks.steps.children import Children, _fields
+from rota.testing import rehearse
 from rota.worker.backoff import Backoff
 from rota.worker.dispatch.queue_set import QueueSet
 from rota.worker.history import UsageMeter
 from rota.worker.startup import _unknown_queues
+from rota.worker.supervisor.supervisor import Supervisor
+from support.app_helpers import admitted, joined
 from support.apps import clock, memory
+from support.patience import PATIENCE
 
 __all__ = ["clock", "memory"]
 
@@ -189,3 +204,154 @@ def test_pending_history_is_rolled_up_once_there_is_much_of_it(clock, monkeypatc
             app.drain()
             pending.append(len(app.store.read_history([HistoryRange(PENDING)], app.now())[1]))
         assert (max(pending), app.history().total.succeeded) == (2, 7)
+
+
+def test_the_search_near_a_thread_skips_large_collections_and_ends(monkeypatch):
+    monkeypatch.setattr("rota._introspection.blocking._MAX_NEARBY", 3)
+    large, deep = [[], [], [], []], [[[[[]]]]]
+    assert list(nearby(large)) == [large]
+    assert list(nearby(deep)) == [deep, deep[0], deep[0][0]]
+
+
+def test_a_stack_follows_a_bounded_number_of_tasks_that_await_each_other(monkeypatch):
+    monkeypatch.setattr("rota.execution.stacks._MAX_DEPTH", 2)
+
+    async def descend(level, bottom):
+        if level < 3:
+            return await asyncio.create_task(descend(level + 1, bottom))
+        return bottom()
+
+    async def main():
+        top = asyncio.create_task(descend(0, lambda: [frame.f_locals["level"] for frame in _awaiting(top)]))
+        return await top
+
+    assert asyncio.run(main()) == [0, 1]
+
+
+def test_a_rehearsal_gives_up_on_a_task_whose_jobs_hang(memory, monkeypatch):
+    monkeypatch.setattr("rota.app.rehearsal._MAX_HANGS", 1)
+    monkeypatch.setattr("rota.app.rehearsal._TIME_LIMIT", 0)
+    monkeypatch.setattr("rota.app.rehearsal._GRACE", 0)
+    began, go_on, threads = threading.Event(), threading.Event(), []
+    result = _Thread.result
+    monkeypatch.setattr(_Thread, "result", lambda thread, timeout: began.wait(PATIENCE) and result(thread, timeout))
+
+    @memory.task
+    def ask() -> None:
+        if not go_on.is_set():
+            threads.append(threading.current_thread())
+            began.set()
+            go_on.wait(PATIENCE)
+        current_job().receive("answer")
+
+    go_on.set()
+    ask.enqueue_many([()] * 2)
+    memory.drain()
+    go_on.clear()
+    first, second = (job.reason for job in rehearse(memory))
+    go_on.set()
+    for thread in threads:
+        thread.join(PATIENCE)
+    assert first.startswith("its replay hung")
+    assert (second.startswith("it was not replayed"), len(threads)) == (True, 1)
+
+
+def test_the_warning_of_many_unread_messages_gives_a_lower_bound(memory, monkeypatch):
+    for module in ("rules.messages", "execution.steps.leftovers", "tasks.steps.saved"):
+        monkeypatch.setattr(f"rota.{module}.MAX_COUNTED", 2)
+    job = memory.task(name="cart")(lambda: current_job().receive_next("item")).enqueue()
+    for number in range(5):
+        job.post("item", number)
+    memory.drain()
+    assert marks_of(memory.store, job.refresh().row).warnings == ["it ended with unread messages: 2 of 'item', or more"]
+
+
+def test_a_gather_records_no_field_names_if_they_are_too_many_for_those_of_types(monkeypatch):
+    monkeypatch.setattr("rota.tasks.steps.children._MAX_NAMES_LENGTH", 6)
+    jobs = [NewJob("", "part", "default", args) for args in ('{"b":{"a":1}}', '{"b":{"c":1}}', '{"b":{"d":1}}')]
+    assert [Children.fields(None, jobs[:count]) for count in (2, 3)] == [["a", "b", "c"], []]
+
+
+def test_a_flush_of_the_history_is_due_early_when_many_attempts_are_buffered(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.history.recorder._MAX_BUFFERED", 2)
+    ended, due = HistoryRecorder.ended, []
+
+    def watched(recorder, *args):
+        ended(recorder, *args)
+        due.append(recorder.due.is_set())
+
+    monkeypatch.setattr(HistoryRecorder, "ended", watched)
+    memory.task(name="greet")(lambda: None).enqueue_many([()] * 2)
+    memory.drain()
+    assert (due, memory.history().total.succeeded) == ([False, True], 2)
+
+
+def test_the_warning_of_a_rolled_back_context_names_the_first_steps(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.steps.legacy_resources._MAX_NAMES", 2)
+
+    @memory.wrap_jobs
+    @contextmanager
+    def transaction():
+        yield
+
+    @memory.task(max_attempts=2, retry="1h")
+    def order() -> None:
+        for name in "abc":
+            current_job().step(name, int)
+        raise ValueError
+
+    job = order.enqueue()
+    memory.drain()
+    [warning] = marks_of(memory.store, job.refresh().row).warnings
+    assert "these steps were saved: 'a', 'b', …. If" in warning
+
+
+def test_notebooks_whose_long_names_start_alike_get_different_short_names():
+    first, second = (_notebook_name(SimpleNamespace(__vsc_ipynb_file__=f"{'n' * 50}{end}.ipynb")) for end in "ab")
+    assert (first.rpartition("_")[0], len(second), first != second) == ("n" * 40, 49, True)
+
+
+@pytest.mark.parametrize(("later_steps", "is_logged"), [(1, True), (2, False)])
+def test_a_late_write_is_noticed_only_in_the_latest_transactions_of_a_job(memory, monkeypatch, caplog, later_steps, is_logged):
+    monkeypatch.setattr("rota.tasks.resources.scope._MAX_COMMITTED", 2)
+    connections = []
+
+    @memory.transaction
+    def db():
+        connections.append(connection := stack.enter_context(closing(sqlite3.connect(":memory:", check_same_thread=False))))
+        connection.execute("create table notes (number integer)")
+        yield connection
+        connection.commit()
+
+    @memory.task
+    def pay() -> None:
+        for number in range(1 + later_steps):
+            current_job().step(str(number), lambda: bool(db.get()))
+        connections[0].execute("insert into notes values (1)")
+
+    with ExitStack() as stack:
+        job = pay.enqueue()
+        memory.drain()
+    assert (job.refresh().status, "after its commit" in caplog.text) == ("succeeded", is_logged)
+
+
+def test_a_reload_names_three_of_the_changed_files(caplog):
+    caplog.set_level(logging.INFO, "rota")
+    idle = SimpleNamespace(_signals=0, _slots=[], _leaving=set(), _reloaded=lambda: None)
+    for names in ("abc", "abcd"):
+        Supervisor._reload(idle, [Path(name) for name in names])
+    assert [message.partition(" changed")[0] for message in caplog.messages] == ["a, b, c", "a, b, c and others"]
+
+
+def test_jobs_that_a_removed_limit_holds_are_requeued_in_bounded_rounds(memory, monkeypatch):
+    monkeypatch.setattr("rota.execution.limits.changes._MAX_ROUNDS", 1)
+    monkeypatch.setattr("rota.stores.sql.limits.usage.PARTITION_BATCH", 1)
+    monkeypatch.setattr("rota.stores.sql.limits.admit.MAX_STEPS", 1)
+    sync = memory.task(name="sync", concurrency=Limit(1, key=lambda shop: shop))(lambda shop: None)
+    sync.enqueue_many([(shop,) for shop in "aabbcc"])
+    admitted(memory, slots=6)
+    worker, held = joined(memory, tasks=["sync"]), []
+    for _ in range(3):
+        held.append(len(memory.jobs(status="held")))
+        requeue_held(memory.store, worker, None)
+    assert held == [3, 1, 0]
