@@ -27,6 +27,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     own += ["stored_schedules", "signals_follow_the_transaction", "posts_to_a_key"]
     own += ["changes_follow_the_transaction", "the_transaction_reads_its_changes", "habits_from_celery"]
     own += ["ended_jobs_are_freed_at_once", "started_receivers_may_query"]
+    own += ["few_shapes_of_calls_are_checked"]
     own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit"]
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own

@@ -30,7 +30,8 @@ from shop import app, events, native
 
 from rota import ConfigError, NotSupported, Rota, RotaError, Transition
 from rota.admin.arguments import can_enqueue
-from rota.celery import beat, checks, features, transfer
+from rota.celery import beat, checks, command, event_log, features, transfer
+from rota.celery.control import Control
 from rota.celery.runner import Runner
 from rota.celery.values import values_at
 from rota.tasks.redaction.values import Redactor
@@ -663,3 +664,84 @@ def test_the_form_for_new_jobs_offers_no_celery_task():
         Runner(celery, rota, rota.url, "host", isolated=False).declare()
         assert "of_celery" in rota.tasks
         assert [name for name, task in rota.tasks.items() if can_enqueue(task)] == ["of_rota"]
+
+
+@pytest.fixture
+def apart(tmp_path):
+    """A Celery app and a Rota app on a store that no worker serves."""
+    url = f"sqlite:///{tmp_path}/apart.db"
+    with Rota(url) as rota, Celery("apart", broker=f"rota+{url}", set_as_current=False) as celery:
+        yield SimpleNamespace(url=url, rota=rota, celery=celery)
+
+
+def test_entries_with_long_names_that_start_alike_get_different_short_names():
+    longest, first, second = (beat.timing_of(app, "n" * 100 + end, {"schedule": 5}).name for end in ("", "a", "b"))
+    assert (longest, len(first), first != second) == ("n" * 100, 16, True)
+
+
+def test_a_failed_start_up_is_reported_with_its_last_frames(apart, monkeypatch):
+    monkeypatch.setattr("rota.celery.command._TRACE_FRAMES", 1)
+
+    def connect():
+        raise OSError("no database")
+
+    monkeypatch.setattr(apart.celery.loader, "init_worker", lambda: connect())
+    [problem] = command._start_up(apart.celery, [])
+    assert (problem.count('File "'), "in connect" in problem, problem.endswith("OSError: no database")) == (1, True, True)
+
+
+def test_a_purge_reaches_the_jobs_of_every_page(apart, monkeypatch):
+    monkeypatch.setattr("rota.celery.control._PAGE", 2)
+    cancel, pages = Control._cancel, []
+    monkeypatch.setattr(Control, "_cancel", lambda control, ids: pages.append(len(ids)) or cancel(control, ids))
+    for _ in range(5):
+        apart.celery.send_task("echo", queue="idle")
+    with apart.celery.connection() as connection:
+        assert connection.default_channel.queue_purge("idle") == 5
+    assert (pages, {job.status for job in apart.rota.jobs()}) == ([2, 2, 1], {"cancelled"})
+
+
+@pytest.fixture
+def reader(apart, monkeypatch):
+    """A monitor of the store `apart`, in which no event expires."""
+    monkeypatch.setattr(event_log, "_MONITOR_KEPT", 3_600)
+    monkeypatch.setattr(event_log, "_BATCH_KEPT", 3_600)
+    return event_log.Reader(apart.url)
+
+
+def send_events(url, count):
+    """Write so many numbered events in one flush."""
+    sender = event_log.Sender(url)
+    sender._has_thread = True  # so that no thread flushes earlier
+    for number in range(count):
+        sender.send({"number": number})
+    sender.flush()
+
+
+def test_a_full_buffer_drops_its_oldest_events(apart, reader, monkeypatch):
+    monkeypatch.setattr("rota.celery.event_log._MAX_BUFFERED", 2)
+    send_events(apart.url, 5)
+    assert [event["number"] for event in iter(reader.next, None)] == [3, 4]
+
+
+def test_events_keep_their_order_across_batches_and_pages(apart, reader, monkeypatch):
+    monkeypatch.setattr("rota.celery.event_log._BATCH_SIZE", 2)
+    monkeypatch.setattr("rota.celery.event_log._PAGE", 2)
+    send_events(apart.url, 7)
+    assert (reader.next(), len(reader._events)) == ({"number": 0}, 3)
+    assert [event["number"] for event in iter(reader.next, None)] == [1, 2, 3, 4, 5, 6]
+
+
+def test_only_the_newest_tasks_with_a_countdown_are_announced(apart, monkeypatch):
+    monkeypatch.setattr("rota.celery.runner._MAX_ANNOUNCED", 2)
+    announced = []
+    monkeypatch.setattr("rota.celery.events.received", lambda request: announced.append(request.id))
+
+    @apart.celery.task(name="later", shared=False)
+    def later(): ...
+
+    ids = [later.apply_async(countdown=3_600).id for _ in range(3)]
+    runner = Runner(apart.celery, apart.rota, apart.url, "host", isolated=False)
+    for _ in range(2):
+        runner.announce_waiting(lambda _: True)
+    assert announced == [ids[2], ids[1]]

@@ -14,6 +14,7 @@ from http import HTTPMethod
 from io import StringIO
 from logging.handlers import BufferingHandler
 from pathlib import Path
+from unittest.mock import patch
 from uuid import uuid4
 
 import django
@@ -77,6 +78,15 @@ def results():
         for module in api.exception_modules:
             raises(module.TaskResultDoesNotExist, tasks.echo.get_result, missing)
     assert "not a Django task" in raises(api.exceptions.TaskResultDoesNotExist, tasks.echo.get_result, app.send("os.abort").id)
+
+
+def few_shapes_of_calls_are_checked():
+    logging.getLogger("rota").addHandler(handler := BufferingHandler(100))
+    with patch("rota.django.execution._MAX_SHAPES", 5):
+        results = [tasks.type_of.enqueue(*range(count)) for count in range(2, 12)]
+    logging.getLogger("rota").removeHandler(handler)
+    assert 0 < len(handler.buffer) <= 6
+    assert len(app.jobs()) == len(results)
 
 
 def named_mistakes():
