@@ -146,9 +146,7 @@ def test_a_queue_whose_jobs_are_all_held_gets_its_turns(app: Rota) -> None:
 
 
 @pytest.mark.slow(unless="redis")
-def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())
-
+def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota) -> None:
     @app.task(rate="20/s")
     def spaced() -> None: ...
 
