@@ -167,6 +167,7 @@ def test_only_a_secret_is_hidden(
 ) -> None:
     caplog.set_level(logging.DEBUG, "rota")
     monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
+    monkeypatch.setattr("rota.cli.commands.worker.ensure_exit", lambda *_: None)  # it could end the test's process
     shop = Shop(url, value)
     module = ModuleType("secret_shop")
     vars(module)["app"] = shop.app
