@@ -344,6 +344,7 @@ def test_many_problems_are_sent_in_several_messages(
     app: Rota, hook: Webhook, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rota.admin.health.alerts.watcher._MAX_LISTED", 2)
+    app.send("part")  # an empty Redis database counts as a missing store
     problems = [Problem(ProblemKind.FAILING, f"t{number} fails", task=f"t{number}") for number in range(3)]
     watcher(app, lambda _: problems, hook, tmp_path / "state", paths="a").run_round()
     assert [re.findall(r"t(\d) fails", each["message"]) for each in hook.at("/a")] == [["0", "1"], ["2"]]
