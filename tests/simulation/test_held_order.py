@@ -16,7 +16,7 @@ ARRIVALS = {
     "burst": (("bursty",), 25),
     "shared limit": (("order", "refund", "plain"), 40),
     "fast rate": (("paced",), 150),
-    "costs": (("metered",), 30),
+    "costs": (("metered",), 45),
     "concurrency": (("narrow", "plain"), 100),
 }
 """The kinds of job, and how many arrive each second: more than the limit allows."""
