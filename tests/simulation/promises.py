@@ -311,8 +311,11 @@ class Promises:
             rivals = [row for row in self._held.values() if self.specs[row.id].partition == spec.partition]
             earlier = [row.id for row in rivals if row.queue == job.queue and _position(row) < _position(job)]
             unclaimed = [row for row in self._store.get(earlier) if row.claim == self._held[row.id].claim]
-            passed = [self.specs[row.id].number for row in unclaimed if not row.state.final]
-            self.require(not passed, f"order: job {spec.number} was claimed before the held jobs {sorted(passed)}")
+            passed = [self.specs[row.id] for row in unclaimed if not row.state.final]
+            if job.id in self._held and any(each.cost > spec.cost for each in passed):
+                continue  # they were requeued together, and the costlier job was held again
+            numbers = sorted(each.number for each in passed)
+            self.require(not passed, f"order: job {spec.number} was claimed before the held jobs {numbers}")
 
     def check_held_jobs_started_first(self) -> None:
         """Check that no job started before an earlier one that its partition already held. Only for runs without faults."""
