@@ -5,6 +5,7 @@ from fleet import Fleet
 
 from rota import Rota, State
 from rota.model import Filter
+from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -21,6 +22,8 @@ def test_the_neighbours_of_several_crashing_jobs_succeed_with_three_attempts(app
         for row in app.store.workers():
             app.store.expire(row.id, None)
         app.store.lost(100, None)
+        # A burst does not wait for the suspects that an earlier worker has postponed.
+        eventually(lambda: app.store.promote(100, None).next_in is None)
     jobs = app.store.find(Filter(tuple(State)), 100)
     assert [job.state for job in jobs] == [State.FAILED if "-1" in job.args else State.SUCCEEDED for job in jobs]
     named = {each.job for each in app.check(jobs=True) if each.name == "crashing"}
