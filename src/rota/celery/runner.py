@@ -43,12 +43,12 @@ from rota.celery.revocations import revocations_at
 from rota.celery.settings import settings_of
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
-from rota.errors import StoreError, StoreUnavailable
+from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
 from rota.execution.isolation import main as pool_process
 from rota.execution.isolation.child import ChildDied
 from rota.execution.isolation.main import Terminated
-from rota.execution.limits.start_times import refund_start
+from rota.execution.limits.start_times import decline_start
 from rota.model import Cause, Filter
 from rota.model.control import Suspend, find_job_control
 from rota.model.legacy_causes import cause_of
@@ -185,8 +185,7 @@ class Runner:
         request = self._request(task, message, redelivered=redelivered)
         attempt = cast(Attempt, attempt_of(job))
         if revoked or _has_expired(request):
-            with suppress(StoreError):  # the start time then stays unused
-                refund_start(attempt)
+            decline_start(attempt)
             with self._or_later(message, expired=not revoked):
                 end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
             self._forget_retry(job, State.CANCELLED)

@@ -14,7 +14,7 @@ import pytest
 from rota import Limit, Retry, Rota, current_job
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
-from rota.execution.limits.start_times import refund_start
+from rota.execution.limits.start_times import decline_start
 from rota.model import ClaimRequest, State, WorkerRow
 from rota.stores.sql.channel import SqlChannel
 from rota.tasks.current_job import attempt_of
@@ -415,7 +415,7 @@ def test_the_next_job_gets_a_refunded_start_time_without_a_poll(app: Rota, monke
     def send(is_revoked: bool) -> None:
         if is_revoked:
             may_refund.wait(PATIENCE)
-            refund_start(attempt_of(current_job()))
+            decline_start(attempt_of(current_job()))
 
     _, real, later = send.enqueue_many([(True,), (False,), (False,)])
     with working(app, poll=3600):
@@ -423,3 +423,27 @@ def test_the_next_job_gets_a_refunded_start_time_without_a_poll(app: Rota, monke
         may_refund.set()
         assert real.wait(PATIENCE).status == "succeeded"
     assert later.refresh().status == "held"
+
+
+def test_a_new_job_whose_claim_is_under_way_does_not_take_a_refunded_start_time(app: Rota) -> None:
+    is_claiming, has_declined = threading.Event(), threading.Event()
+
+    def key(name: str) -> str:
+        if name == "new":  # the claim has read its candidates, and has not yet decided
+            is_claiming.set()
+            has_declined.wait(PATIENCE)
+        return "all"
+
+    @app.task(rate=Limit("1/h", key=key))
+    def send(name: str) -> None:
+        if name == "revoked":
+            is_claiming.wait(PATIENCE)
+            decline_start(attempt_of(current_job()))
+            has_declined.set()
+
+    _, held = send.enqueue_many([("revoked",), ("held",)])
+    with working(app):
+        eventually(lambda: held.refresh().status == "held")
+        new = send.enqueue("new")
+        eventually(lambda: "succeeded" in (held.refresh().status, new.refresh().status))
+    assert (held.status, new.status) == ("succeeded", "held")

@@ -43,6 +43,8 @@ class Reservation(Struct, frozen=True):
     """When the attempt was first ready to call its task function, from `monotonic`."""
     is_used: bool = False
     """Whether the task function may have made its calls under this start time, which then cannot be refunded."""
+    is_declined: bool = False
+    """Whether the job has left this start time to the next job, and the dispatcher has yet to refund it."""
 
     def paid(self, ahead: Micros) -> list[str]:
         """Return the names of the rates under which a start this far from now is still within the tolerance."""

@@ -135,6 +135,12 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
     return True
 
 
+def decline_start(attempt: PacedAttempt) -> None:
+    """Leave the attempt's start time, if it has one, to the next job. The dispatcher refunds it when the attempt ends."""
+    if attempt.reservation is not None:
+        attempt.reserve(replace(attempt.reservation, is_declined=True))
+
+
 def refund_start(attempt: PacedAttempt) -> None:
     """Give an unused start time back to the attempt's rates, if it has one and the store can."""
     if (reservation := attempt.reservation) is None:
