@@ -312,8 +312,9 @@ class Promises:
             earlier = [row.id for row in rivals if row.queue == job.queue and _position(row) < _position(job)]
             unclaimed = [row for row in self._store.get(earlier) if row.claim == self._held[row.id].claim]
             passed = [self.specs[row.id] for row in unclaimed if not row.state.final]
-            if job.id in self._held and any(each.cost > spec.cost for each in passed):
-                continue  # they were requeued together, and the costlier job was held again
+            was_requeued = job.id in self._held and self._held[job.id].claim == job.claim - 1
+            if was_requeued and any(each.cost > spec.cost for each in passed):
+                continue  # a costlier job was held again, perhaps with others behind it, which the manual allows
             numbers = sorted(each.number for each in passed)
             self.require(not passed, f"order: job {spec.number} was claimed before the held jobs {numbers}")
 
