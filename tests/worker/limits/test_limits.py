@@ -447,3 +447,15 @@ def test_a_new_job_whose_claim_is_under_way_does_not_take_a_refunded_start_time(
         new = send.enqueue("new")
         eventually(lambda: "succeeded" in (held.refresh().status, new.refresh().status))
     assert (held.status, new.status) == ("succeeded", "held")
+
+
+@pytest.mark.slow(unless="redis")
+def test_a_fast_rate_gets_no_refund_because_its_later_start_times_are_reserved_already(app: Rota) -> None:
+    @app.task(rate="100/s", keep_result=True)
+    def send() -> bool:
+        attempt = attempt_of(current_job())
+        decline_start(attempt)
+        return attempt.reservation.is_declined
+
+    with working(app):
+        assert send.enqueue().wait(PATIENCE).result() is False

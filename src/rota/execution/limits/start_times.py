@@ -136,8 +136,8 @@ def _reserve_again(attempt: PacedAttempt) -> bool:
 
 
 def decline_start(attempt: PacedAttempt) -> None:
-    """Leave the attempt's start time, if it has one, to the next job. The dispatcher refunds it when the attempt ends."""
-    if attempt.reservation is not None:
+    """Leave a slow rate's start time to the next job. The dispatcher refunds it when the attempt ends."""
+    if attempt.reservation is not None and attempt.reservation.is_scarce:
         attempt.reserve(replace(attempt.reservation, is_declined=True))
 
 
