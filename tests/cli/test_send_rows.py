@@ -77,7 +77,7 @@ def app(tmp_path: Path, sqlite_tables: Path) -> Iterator[Rota]:
         yield app
 
 
-def send(app: Rota, rows: str, *args: str, status: int = 0, **options: Any) -> Result:
+def send(app: Rota, rows: str | bytes, *args: str, status: int = 0, **options: Any) -> Result:
     target = Target(loader=lambda: make_app(app.url, **options))
     result = CliRunner().invoke(rota, ["send", "--from", "-", *args], input=rows, obj=target)
     assert result.exit_code == status, f"{result.output}\n{result.exception!r}"
@@ -351,6 +351,19 @@ def test_outcomes_do_not_record_options_whose_absence_is_an_error(app: Rota) -> 
 def test_outcomes_are_not_read_in_the_format_of_the_original_file(app: Rota, option: tuple[str, str]) -> None:
     written = outcomes_of(app, 'phone\n5" é\\t\n', "text")
     assert option[0] in send(app, written, "text", *option, status=1).stderr
+
+
+def test_outcomes_that_another_program_converted_are_read_with_their_encoding(app: Rota) -> None:
+    written = outcomes_of(app, "phone\né\n", "text")
+    send(app, written.encode("cp1252"), "text", "--encoding", "cp1252")
+    first, second = (job.row.args for job in app.jobs())
+    assert first == second
+
+
+def test_an_invalid_byte_after_the_first_chunk_enqueues_nothing(app: Rota) -> None:
+    refused = send(app, numbers(3_000).encode() + b"\xe9\n", "count", status=1)
+    assert "line 3002 is not UTF-8" in refused.stderr
+    assert app.jobs() == []
 
 
 @pytest.mark.parametrize(("task", "results"), [("unique", ["1", "", "3"]), ("debounced", ["", "2", "3"])])

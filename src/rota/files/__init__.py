@@ -23,6 +23,7 @@ def read_rows(stream: BinaryIO, signature: Signature, options: ReadOptions, give
     """Match a file's columns to the parameters. Raises `ArgumentsError` for a fault of the whole file.
 
     The stream must be seekable, and stays open. Each iteration of the result reads it from the start, in bounded memory.
+    An iteration raises `ArgumentsError` at a line that cannot be decoded, so finish one before acting on any row.
     The parameters in `given` need no column, because the caller supplies them.
     """
     targets = targets_of(signature, options, given)

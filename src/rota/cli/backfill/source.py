@@ -65,7 +65,6 @@ class Source:
     columns: dict[str, None] = field(init=False, default_factory=dict)
 
     def rows(self) -> Rows:
-        self.file.seek(0)
         return read_rows(self.file, self.bound._task.signature, self.options, self.constants)
 
     def job(self, row: Row) -> NewJob:

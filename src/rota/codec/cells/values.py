@@ -248,7 +248,7 @@ class CellType:
         return False
 
     def _read_unannotated(self, text: str) -> Any:
-        """Earlier releases passed the text, so a cell that does not fit is no error."""
+        """A default only suggests the type, so a cell that does not fit it is passed as text."""
         name, kind = self._unannotated, "a boolean" if self._kind is bool else "a number"
         for read in self._readers:
             with suppress(ValueError):
