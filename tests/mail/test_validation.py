@@ -306,7 +306,7 @@ def test_compose_refuses_text_that_was_not_decoded() -> None:
 def test_recipient_addresses_stay_addresses(shop: Mailer) -> None:
     made = shop.letter(letter(headers={"Errors-To": "x@bücher.example", "Disposition-Notification-To": "Löwe <y@example.org>"}))
     assert kept(made, "Errors-To") == "x@xn--bcher-kva.example"
-    assert "\nDisposition-Notification-To: =?utf-8?q?L=C3=B6we?= <y@example.org>\n" in made.content
+    assert "\nDisposition-Notification-To: =?utf-8?b?TMO2d2U=?= <y@example.org>\n" in made.content
 
 
 def test_compose_refuses_the_names_and_types_of_attachments_that_hold_a_line_break() -> None:

@@ -1,14 +1,13 @@
 """Encodes and folds header text into short ASCII lines, following RFC 2047 and RFC 5322."""
 
-# Folding is implemented here, not left to `email.policy`: the standard library's result differs between Python versions,
-# and for some input it has folded incorrectly or looped forever. Subjects and display names often come from end users.
+# `email.policy` is not used: its folding differs between Python versions, and is wrong or endless for some input.
+# Subjects and display names often come from end users.
 
 from __future__ import annotations
 
 import re
-from base64 import b64encode
-from collections.abc import Callable, Iterable, Iterator
-from string import ascii_letters, digits
+from collections.abc import Iterable
+from email.header import Header
 
 from rota.mail.errors import MessageRefused
 
@@ -18,9 +17,6 @@ MAX_LINE = 998
 
 ENCODED_LINE = 76
 """Maximum length of a line that contains an encoded word (RFC 2047 2)."""
-
-_MAX_ENCODED_TEXT = ENCODED_LINE - len(" =?utf-8?q??=")
-_Q_SAFE = frozenset(ascii_letters + digits + "!*+-/")
 
 
 def text_header(name: str, value: str) -> str:
@@ -33,7 +29,7 @@ def text_header(name: str, value: str) -> str:
         folded = fold(f"{name}: {value}")
         if all(len(line) <= MAX_LINE for line in folded.split("\n")):
             return folded
-    return join_tokens([f"{name}:", *encoded_words(value, len(name) + 1)])
+    return f"{name}: {Header(value, 'utf-8', header_name=name).encode(maxlinelen=ENCODED_LINE)}"
 
 
 def structured_header(name: str, value: str) -> str:
@@ -45,17 +41,9 @@ def structured_header(name: str, value: str) -> str:
     return fold(f"{name}: {value}")
 
 
-def encoded_words(text: str, taken: int = 0) -> list[str]:
-    """Return the text as encoded words that each fit a line; `taken` characters precede the space before the first.
-
-    Mostly ASCII text uses the Q encoding, which stays readable in a job's row; other scripts are shorter in base64.
-    """
-    first = _MAX_ENCODED_TEXT - taken
-    if 3 * sum(not character.isascii() for character in text) <= len(text):
-        parts = _pack([_q_encode(character) for character in text], first, _MAX_ENCODED_TEXT, len)
-        return [f"=?utf-8?q?{part}?=" for part in parts]
-    parts = _pack(list(text), first // 4 * 3, _MAX_ENCODED_TEXT // 4 * 3, lambda piece: len(piece.encode()))
-    return [f"=?utf-8?b?{b64encode(part.encode()).decode()}?=" for part in parts]
+def encoded_words(text: str) -> list[str]:
+    """Return the text as encoded words that each fit a line after its leading space."""
+    return Header(text, "utf-8").encode(maxlinelen=ENCODED_LINE - 1).split()
 
 
 def join_tokens(tokens: Iterable[str]) -> str:
@@ -70,7 +58,10 @@ def join_tokens(tokens: Iterable[str]) -> str:
 
 
 def fold(line: str) -> str:
-    """Fold a long line before spaces. No resulting line is empty or only white space."""
+    """Fold a long line before spaces. No resulting line is empty or only white space.
+
+    `Header` would move a long first word to the second line, and some parsers then read the value with a leading space.
+    """
     start = line.find(":") + 2  # never fold at the space after the header's name
     lines = []
     while len(line) > PREFERRED_LINE:
@@ -97,22 +88,3 @@ _FOLD_POINT = re.compile(r"(?<=[^ \t])[ \t](?=[ \t]*[^ \t])")
 
 def _longest_word(value: str) -> int:
     return max((len(word) for word in value.split()), default=0)
-
-
-def _pack(pieces: list[str], first: int, capacity: int, size_of: Callable[[str], int]) -> Iterator[str]:
-    """Group the pieces in order into parts of at most `capacity`. The first part holds at most `first`, if a piece fits."""
-    part: list[str] = []
-    left = first if pieces and size_of(pieces[0]) <= first else capacity
-    for piece in pieces:
-        if part and size_of(piece) > left:
-            yield "".join(part)
-            part, left = [], capacity
-        part.append(piece)
-        left -= size_of(piece)
-    yield "".join(part)
-
-
-def _q_encode(character: str) -> str:
-    if character in _Q_SAFE:
-        return character
-    return "_" if character == " " else "".join(f"={byte:02X}" for byte in character.encode())
