@@ -32,12 +32,12 @@ def test_a_held_job_counts_those_of_its_key_that_come_before_it(clocked: Rota) -
     urgent = call.using(priority=1).enqueue("a")
     clocked.drain()
     assert [job.explain().ahead for job in (urgent, second, third, other)] == [0, 1, 2, 0]
-    assert "2 jobs are ahead of it: about 3.0 s at 1/s." in third.explain().sentences
+    assert "2 jobs are ahead of it: about 3 s at 1/s." in third.explain().sentences
 
 
 def test_only_the_first_held_job_is_told_of_the_next_start(clocked: Rota, clock: Clock) -> None:
     first, last = held(clocked, 2)
-    assert ["for another 0.3 s" in str(job.explain()) for job in (first, last)] == [True, False]
+    assert ["for another 333 ms" in str(job.explain()) for job in (first, last)] == [True, False]
     clock.forward(1)
     assert ["the next worker to poll queues it." in str(job.explain()) for job in (first, last)] == [True, False]
 

@@ -189,13 +189,13 @@ def test_a_job_reports_that_its_queue_is_paused(mailed: Rota, clock: Clock) -> N
     clock.forward(5)
     for each in (job, later):
         said = str(each.explain())
-        assert "Queue 'mail' has been paused by Ada for 5.0 s: resume it with rota queues resume mail." in said
+        assert "Queue 'mail' has been paused by Ada for 5 s: resume it with rota queues resume mail." in said
         assert "free worker slot" not in said
     found = job.explain()
     assert found.pause is not None
     assert found.pause.by == "Ada"
     mailed.pause("mail", until=60)
-    assert "has been paused for 5.0 s, until 2030-01-01 00:01:05+00:00, for another 60 s." in str(job.explain())
+    assert "has been paused for 5 s, until 2030-01-01 00:01:05+00:00, for another 60 s." in str(job.explain())
     mailed.resume("mail")
     assert "paused" not in str(job.explain())
 

@@ -6,11 +6,13 @@ import socket
 import subprocess
 import sys
 import time
+from importlib import metadata
 from pathlib import Path
 
 import pytest
 
 from rota import ConfigError, Rota, StoreUnavailable
+from rota.stores import open_store
 from rota.stores.postgres import open_postgres
 from rota.stores.redis.store import open_redis
 from rota.stores.shared.option_names import STORE_OPTIONS
@@ -70,6 +72,16 @@ def test_an_option_that_the_store_does_not_take_is_named() -> None:
 def test_a_misspelled_option_fails_before_the_store_is_used(typo: str, meant: str) -> None:
     with pytest.raises(ConfigError, match=f"no option '{typo}': did you mean '{meant}'"):
         Rota("postgresql://production/shop", **{typo: "7d"})
+
+
+def test_only_a_third_party_store_may_take_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
+    plugin = metadata.EntryPoint("acme", "unittest.mock:Mock", "rota.stores")
+    monkeypatch.setattr(metadata, "entry_points", lambda group: metadata.EntryPoints([plugin]))
+    for create in (Rota, open_store):
+        with pytest.raises(ConfigError, match=r"no option 'timeout'.*defaults=.*reply_timeout"):
+            create("memory://", timeout=5)
+    Rota("acme://", timeout=5)
+    assert open_store("acme://", timeout=5).timeout == 5
 
 
 def test_every_option_of_a_built_in_store_is_known() -> None:

@@ -43,7 +43,6 @@ with pytest.raises(rota.NotSupported, match="Rota.*message_count"):
     client.lrange("video", 0, -1)
 """
 CHECKED = """
-import redis
 from celery import Celery, signals
 app = Celery("shop", broker="redis://localhost:1/0")
 
@@ -51,24 +50,6 @@ app = Celery("shop", broker="redis://localhost:1/0")
 def check(**_):
     assert app.broker_connection().channel().client.{call} == 0
 
-def later():
-    url = app.conf.broker_url
-    redis.Redis.from_url(url).llen("celery")
-    redis.from_url("redis://cache").llen("visits")
-    client = app.broker_connection().channel().client
-    client.llen("celery")
-    client.lindex("celery", -1)
-    with app.connection().channel() as opened:
-        opened.client.lrange("celery", 0, -1)
-
-def unrelated(self, channel):
-    self.client.get("/")
-    channel.client.post("hello")
-
-def reused_name(connection, others):
-    server = connection.default_channel.client
-    for server in others:
-        server.send("hello")
 app.conf.broker_transport_options = dict(queue_order_strategy="priority")
 """
 EXPIRING = """
@@ -137,14 +118,11 @@ def test_a_call_from_a_thread_is_routed_and_its_queue_has_a_length(tmp_path):
 
 
 @pytest.mark.parametrize(("call", "status"), [('llen("celery")', 0), ("dbsize()", 1)])
-def test_check_finds_code_that_takes_the_broker_for_redis(tmp_path, call, status):
+def test_check_refuses_start_up_code_that_takes_the_broker_for_redis(tmp_path, call, status):
     (tmp_path / "shop.py").write_text(CHECKED.format(call=call))
     command = [environments.python("5.7"), "-m", "rota", "celery", "-A", "shop", "check"]
     done = subprocess.run(command, cwd=tmp_path, env=ENVIRONMENT, capture_output=True, text=True, check=False)
     assert (done.returncode, "has llen but not dbsize" in done.stdout) == (status, bool(status)), done.stdout + done.stderr
-    found = sorted(" ".join(line.split()[1:3]) for line in done.stdout.splitlines() if line.startswith("differs: shop.py"))
-    at_startup = ["shop.py:8 calls"] if status else []
-    assert found == ["shop.py:12 passes", "shop.py:12 reads", "shop.py:16 calls", "shop.py:18 calls", *at_startup]
     assert "broker_url is not Rota's yet" in done.stdout
     assert "['queue_order_strategy'] has no effect: queues take turns, so give their tasks priorities" in done.stdout
 

@@ -4,8 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from rota._utils.durations import parse_duration
-from rota._utils.formats import format_duration
+from rota._utils.durations import format_duration, parse_duration
 
 
 @pytest.mark.parametrize(
@@ -37,14 +36,14 @@ def test_an_invalid_duration_is_refused_with_examples(text: str) -> None:
 @pytest.mark.parametrize(
     ("span", "text"),
     [
-        (0, "0ms"),
-        (0.0004, "0ms"),
-        (0.9999, "1.0s"),
-        (9.94, "9.9s"),
-        (9.96, "10s"),
-        (59.6, "1m"),
-        (3_599.9, "1h"),
-        (86_400, "1d"),
+        (-1, "0 s"),
+        (0.0004, "0.4 ms"),
+        (0.9999, "1 s"),
+        (9.94, "9.9 s"),
+        (9.96, "10 s"),
+        (119.6, "2 min"),
+        (7_199.9, "2 h"),
+        (176_400, "2 days 1 h"),
     ],
 )
 def test_a_span_is_reported_in_two_units_at_most(span: float, text: str) -> None:

@@ -28,7 +28,7 @@ def test_queues_are_listed_with_their_jobs(shop: Shop, call: Call) -> None:
     heads, mail = [line.split() for line in call("queues").splitlines()]
     assert heads == ["QUEUE", "SCHEDULED", "QUEUED", "RUNNING", "OLDEST", "PAUSED"]
     assert mail[:4] == ["mail", "1", "1", "-"]
-    assert mail[5] == "-"
+    assert mail[-1] == "-"
     told = queue(call, "mail")
     assert (told["states"], told["jobs"]) == ({"scheduled": 1, "queued": 1, "held": 0, "running": 0}, 2)
     assert datetime.fromisoformat(told["oldest_run_at"]) == shop.waiting.run_at

@@ -139,7 +139,7 @@ def test_jobs_are_selected_by_when_they_failed(app: Rota) -> None:
     app.drain()
     assert [job.id for job in app.jobs(failed_before=now - timedelta(days=1))] == old[::-1]
     for selection in ("--status=failed", "--failing"):
-        assert "oldest job was enqueued 90d ago" in run(app, "jobs", "retry", selection, input="n\n").output
+        assert "oldest job was enqueued 90 days ago" in run(app, "jobs", "retry", selection, input="n\n").output
     assert run(app, "jobs", "retry", "--task=charge", "--failed-since=", "--yes").exit_code == 2
     assert "no matching jobs" in run(app, "jobs", "retry", "--task=charge", "--failed-since=0s", "--yes").output
     run(app, "jobs", "retry", "--failed-since=2h", "--yes")

@@ -50,7 +50,7 @@ def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: C
     assert rows["WORKER"] == ["WORKER", "QUEUES", "JOBS", "SLOTS", "DONE/S", "FAILED/S", "LEASE"]
     assert rows["idler"][1:4] == ["nothing", "-", "8"]
     assert rows["partner"] == ["partner", "-", "?", "0", "2"]
-    assert [line[4:] for line in lines if "shop.bill" in line] == [["order", each, "was", "refunded"] for each in "21"]
+    assert [line[5:] for line in lines if "shop.bill" in line] == [["order", each, "was", "refunded"] for each in "21"]
 
 
 def test_one_look_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:

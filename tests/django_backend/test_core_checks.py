@@ -85,11 +85,10 @@ def test_checks_find_mistakes_that_would_otherwise_show_late_or_never(tmp_path: 
     assert not (tmp_path / "site.db").exists()
 
 
-def test_the_stores_timeout_warns_under_its_earlier_name(tmp_path: Path) -> None:
-    options = {"url": "redis://cache", "store": {"timeout": 5}, "defaults": {"version": 2}}
-    project = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), options)
-    assert "['store']['timeout'] limits no task" in project.manage("shell", "-c", "import rota.django; rota.django.get_app()")
-    assert "no issues" in project.manage("check")
+def test_a_timeout_among_the_stores_options_is_refused(tmp_path: Path) -> None:
+    options = {"url": "memory://", "store": {"timeout": 5}, "defaults": {"version": 2}}
+    output = Project(tmp_path, database_of(f"sqlite:///{tmp_path / 'site.db'}"), options).manage("check", status=1)
+    assert ("`defaults`" in output, "reply_timeout" in output, output.count("(rota.")) == (True, True, 1)
 
 
 def test_other_databases_need_a_url(tmp_path: Path) -> None:

@@ -37,6 +37,7 @@ MODULES = [
         # The modules of `rota.django` need a configured project and those of `rota.celery` need Celery. They have no examples.
         if "testing" not in module.name and not module.name.startswith(("rota.django.", "rota.celery"))
         if module.name != "rota._utils.windows_loop"  # importable only on Windows
+        if module.name != "rota.shared_task"  # raises a hint
     ),
 ]
 

@@ -32,14 +32,14 @@ def room(size: Size | None, running: int = 0, held: int = 1, key: str = "", **kn
 
 LIVE = [worker()]
 HELD = job(State.HELD, held_by=("dock", ""))
-SINCE = "It has been due for 5.0 s, since 2030-03-17 17:46:35+00:00."
+SINCE = "It has been due for 5 s, since 2030-03-17 17:46:35+00:00."
 
 
 def test_a_scheduled_job_reports_when_it_is_due() -> None:
     later = job(State.SCHEDULED, due=NOW + 90 * MINUTE)
     assert str(explain(later, NOW, LIVE)) == "It is due at 2030-03-17 19:16:40+00:00, in 90 min."
     came = job(State.SCHEDULED)
-    said = "It became due 5.0 s ago, at 2030-03-17 17:46:35+00:00: the next worker to poll queues it."
+    said = "It became due 5 s ago, at 2030-03-17 17:46:35+00:00: the next worker to poll queues it."
     assert explain(came, NOW, LIVE).sentences == [said]
 
 
@@ -98,7 +98,7 @@ def test_a_queued_job_reports_how_many_come_before_it(ahead: int | None, said: s
         (
             room(Rate(10, MINUTE), started_at=NOW - 2 * SECOND),
             [],
-            "Limit 'dock' is full until 2030-03-17 17:46:44+00:00, for another 4.0 s: starts under 10/m are evenly spaced.",
+            "Limit 'dock' is full until 2030-03-17 17:46:44+00:00, for another 4 s: starts under 10/m are evenly spaced.",
         ),
         (
             room(Rate(10, MINUTE), closed_until=NOW + 30 * SECOND),
@@ -137,9 +137,9 @@ def test_a_paused_held_job_names_its_limit_only_while_that_is_full() -> None:
 
 def test_a_running_job_reports_its_worker_and_an_expired_lease() -> None:
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
-    said = "It has been running for 3.0 s on worker host:1 (w1), attempt 2 of 5."
+    said = "It has been running for 3 s on worker host:1 (w1), attempt 2 of 5."
     assert explain(running, NOW, LIVE).sentences == [said]
-    late = " That worker's lease expired 9.0 s ago: any other worker will rescue the job."
+    late = " That worker's lease expired 9 s ago: any other worker will rescue the job."
     assert explain(running, NOW, [worker(lease=-9 * SECOND)]).sentences == [said + late]
     unknown = job(State.RUNNING, claim=1, worker="w2", cancelling=True)
     assert explain(unknown, NOW, LIVE).sentences == [
@@ -151,7 +151,7 @@ def test_a_running_job_reports_its_worker_and_an_expired_lease() -> None:
 @pytest.mark.parametrize(
     ("state", "facts", "said"),
     [
-        (State.SUCCEEDED, {"claim": 1, "took": 1_234_000}, "It succeeded {}, on attempt 1 of 5, after 1.23 s."),
+        (State.SUCCEEDED, {"claim": 1, "took": 1_234_000}, "It succeeded {}, on attempt 1 of 5, after 1.2 s."),
         (State.FAILED, {"claim": 5, "took": 4, "reason": "no"}, "It failed {}, on attempt 5 of 5, after 0.004 ms: no."),
         (State.CANCELLED, {"reason": "cancelled"}, "It was cancelled {}: cancelled."),
     ],
@@ -236,7 +236,7 @@ def test_under_a_transfer_lock_a_running_job_belongs_to_the_next_store() -> None
     taken = "That worker's lease expired before the transfer: the first worker on the target will rescue the job."
     for workers, name in (([worker(lease=-9 * SECOND)], "host:1 (w1)"), ([], "w1")):
         said = explain(running, NOW, workers, seal=LEAVING).sentences
-        assert said == [REASON, f"It began 3.0 s ago on worker {name}, attempt 2 of 5. {taken}"]
+        assert said == [REASON, f"It began 3 s ago on worker {name}, attempt 2 of 5. {taken}"]
 
 
 def test_under_a_transfer_lock_a_finished_job_reports_where_the_jobs_are_and_how_it_ended() -> None:

@@ -76,7 +76,7 @@ def test_a_shorter_period_applies_and_is_logged_once_the_old_workers_are_gone(ap
         assert left_by_burst(new) == ["charge", "removed", "unknown"]
     assert shortenings(caplog) == []
     assert left_by_burst(new) == left_by_burst(new) == ["removed"]
-    assert shortenings(caplog) == ["keep_cancelled is shortened from forever to 7d for charge"]
+    assert shortenings(caplog) == ["keep_cancelled is shortened from forever to 7 days for charge"]
 
 
 @pytest.mark.slow
@@ -105,7 +105,7 @@ def test_the_period_of_a_task_waits_for_a_worker_whose_app_keeps_longer(app_with
         eventually(old.workers)
         assert left_by_burst(new) == ["charge"]
     assert left_by_burst(new) == []
-    assert shortenings(caplog) == ["keep_cancelled is shortened from 90d to 1h for charge"]
+    assert shortenings(caplog) == ["keep_cancelled is shortened from 90 days to 60 min for charge"]
 
 
 @pytest.mark.slow

@@ -34,6 +34,10 @@ _REFUSED_SETTINGS = {
     "broker_use_ssl": "put the TLS options in the store's URL",
     "broker_transport": "the URL selects the transport",
 }
+_TRANSPORT_REMEDIES = {
+    "queue_order_strategy": "queues take turns, so give their tasks priorities for a strict order",
+    "timeout": "to limit how long tasks run, set task_time_limit",
+}
 _SIGNALS = {
     **dict.fromkeys(() if fork_server.AVAILABLE else ("celeryd_init", "worker_init"), "is also sent in each pool process"),
     "task_received": "is sent just before the task starts, and a pool process does not see changes to its request",
@@ -84,9 +88,7 @@ def differences(celery: Any) -> Iterator[str]:
         yield "result_failure_expires has no effect: Rota's result backend keeps every result for result_expires"
     options = conf.broker_transport_options or {}
     for name in sorted(options.keys() - {*Settings.__struct_fields__, *(conf.task_publish_retry_policy or ())}):
-        remedy = (
-            ": queues take turns, so give their tasks priorities for a strict order" if name == "queue_order_strategy" else ""
-        )
+        remedy = f": {_TRANSPORT_REMEDIES[name]}" if name in _TRANSPORT_REMEDIES else ""
         yield f"broker_transport_options[{name!r}] has no effect{remedy}"
     for queue in _queues(celery):
         yield from _queue_differences(queue)

@@ -21,7 +21,7 @@ from celery.bin.worker import worker as celerys_worker
 from click.core import ParameterSource
 
 from rota import ConfigError
-from rota.celery import checks, pool, redis_use, transfer
+from rota.celery import checks, pool, transfer
 from rota.celery.settings import PREFIX, Settings, client, required_url
 
 _TRACE_FRAMES = 4
@@ -83,7 +83,6 @@ def check(ctx: click.Context, /, **flags: Any) -> None:
         *(f"differs: {each}" for each in checks.differences(celery)),
         *(f"differs: {each}" for each in checks.pool_differences(celery, kind, flags["autoscale"], patched=patched)),
         *(f"differs: {each}" for each in checks.flag_differences(celery)),
-        *(f"differs: {each}" for each in redis_use.differences(celery)),
     ]
     click.echo("\n".join(lines) or "Nothing in the settings, queues, tasks, flags or signal handlers differs on Rota.")
     if _keeps_jobs(celery):

@@ -11,6 +11,7 @@ from typing import Any
 from markupsafe import Markup, escape
 
 from rota._utils.clock import SECOND, Micros, to_datetime
+from rota._utils.durations import format_duration
 from rota.admin.records import iso_timestamp
 from rota.codec.text import visible
 from rota.rules.error_groups import public_name
@@ -57,24 +58,7 @@ def percent(share: float | None) -> str:
 
 
 def duration(micros: float | None) -> str:
-    """
-    >>> [duration(seconds * SECOND) for seconds in (0.0004, 0.012, 4.26, 75, 5400, 200_000)]
-    ['0.4 ms', '12 ms', '4.3 s', '1 min 15 s', '1 h 30 min', '2 d 7 h']
-    """
-    if micros is None:
-        return NO_VALUE
-    seconds = max(0, micros) / SECOND
-    if seconds < 0.9995:
-        return f"{number(round(seconds * 1000, 1))} ms"
-    if seconds < 59.5:
-        return f"{number(seconds)} s"
-    whole = round(seconds)
-    large, small = next(pair for pair in _UNIT_PAIRS if whole >= pair[0][1])
-    count, rest = divmod(whole, large[1])
-    return f"{count} {large[0]}" + (f" {rest // small[1]} {small[0]}" if rest >= small[1] and count < 10 else "")
-
-
-_UNIT_PAIRS = ((("d", 86_400), ("h", 3_600)), (("h", 3_600), ("min", 60)), (("min", 60), ("s", 1)))
+    return NO_VALUE if micros is None else format_duration(micros / SECOND)
 
 
 def utc(micros: Micros) -> str:

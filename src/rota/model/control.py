@@ -9,7 +9,7 @@ from types import FrameType
 
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import SECOND, Micros, to_delay
-from rota._utils.durations import format_seconds
+from rota._utils.durations import format_duration
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
 
@@ -98,7 +98,7 @@ class Snooze(JobControl):
     def __init__(self, delay: float | timedelta | str, *, limit: bool | str = False) -> None:
         self._limit = _checked_limit(limit)
         self.wait: Micros = max(to_delay(delay, "delay"), SECOND // 10)
-        super().__init__(f"snoozed for {format_seconds(self.wait / SECOND)}")
+        super().__init__(f"snoozed for {format_duration(self.wait / SECOND)}")
 
 
 def _checked_limit(limit: object) -> bool | str:

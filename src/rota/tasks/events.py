@@ -11,7 +11,7 @@ from typing import Any, assert_never
 from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
-from rota._utils.durations import format_seconds
+from rota._utils.durations import format_duration
 from rota.codec.failures import reporting, task_traceback
 from rota.model import (
     Again,
@@ -70,10 +70,10 @@ class Event(Struct, frozen=True):
             case EventKind.FAILED | EventKind.AGAIN:
                 return f"failed {self.task} on attempt {self.attempt}: {self.reason}"
             case EventKind.SNOOZED if self.reason is not None:
-                duration = f" for {format_seconds(self.wait / SECOND)}" if self.wait else ""
+                duration = f" for {format_duration(self.wait / SECOND)}" if self.wait else ""
                 return f"suspended {self.task}{duration}: {self.reason}"
             case EventKind.SNOOZED:
-                return f"snoozed {self.task} for {format_seconds((self.wait or 0) / SECOND)}"
+                return f"snoozed {self.task} for {format_duration((self.wait or 0) / SECOND)}"
             case EventKind.RELEASED:
                 return f"released {self.task}: {self.reason}"
             case EventKind.CANCELLED if self.reason == EXPIRED:

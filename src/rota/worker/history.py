@@ -57,7 +57,8 @@ class UsageMeter:
     def sample(self, worker: str, now: Micros) -> ResourceUsage:
         at, (memory, seconds) = monotonic(), tree_usage()
         cpu = max(0.0, seconds - self._seconds) / max(at - self._at, 0.001)
-        self._at, self._seconds = at, seconds
+        if memory is not None:  # the seconds of a failed measurement would inflate the next sample
+            self._at, self._seconds = at, seconds
         if memory is not None and (not self._trend or now - self._trend[-1][0] >= self._spacing):
             self._trend.append((now, memory))
         if len(self._trend) > _MAX_SAMPLES:  # halve the resolution, so that the trend covers the worker's whole life

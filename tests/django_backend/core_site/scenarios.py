@@ -90,11 +90,6 @@ def few_shapes_of_calls_are_checked():
 
 
 def named_mistakes():
-    async def view():
-        await tasks.echo.enqueue(1)
-
-    assert "aenqueue" in raises(TypeError, asyncio.run, view())
-    assert app.jobs() == []
     logging.getLogger("rota").addHandler(handler := BufferingHandler(100))
     tasks.flaky.enqueue(2)
     tasks.type_of.enqueue(1)

@@ -10,6 +10,7 @@ import sys
 from collections.abc import Iterator
 from contextlib import ExitStack, closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -96,22 +97,12 @@ def test_tables_of_a_newer_rota_are_refused(path: Path, url: str, store: Store) 
         open_store(url).open()
 
 
-@pytest.mark.parametrize(
-    ("mount", "kind"),
-    [("/mnt/share nfs4 rw", "nfs4"), ("/mnt fuse.sshfs rw", "fuse.sshfs"), ("/mnt ext4 rw", "ext4"), ("/ ext4 rw", "ext4")],
-)
-def test_the_file_system_is_that_of_the_nearest_mount(tmp_path: Path, mount: str, kind: str) -> None:
-    table = tmp_path / "mounts"
-    table.write_text(f"rootfs / rootfs rw 0 0\nhost {mount} 0 0\nother /mnt/shared xfs rw 0 0\n")
-    assert filesystem.file_system(Path("/mnt/share/jobs.db"), table) == kind
-
-
-@pytest.mark.parametrize("name", ["my share", "Übung", "back\\slash", "\udcff"])
-def test_a_mount_point_of_any_name_is_understood(tmp_path: Path, name: str) -> None:
-    table = tmp_path / "mounts"
-    escaped = name.replace("\\", "\\134").replace(" ", "\\040")
-    table.write_bytes(os.fsencode(f"rootfs / ext4 rw 0 0\nhost /{escaped} cifs rw 0 0\n"))
-    assert filesystem.file_system(Path(f"/{name}/jobs.db"), table) == "cifs"
+@pytest.mark.parametrize(("point", "kind"), [("/mnt/share", "nfs4"), ("/mnt", "fuse.sshfs"), ("/", "ext4")])
+def test_the_file_system_is_that_of_the_nearest_mount(monkeypatch: pytest.MonkeyPatch, point: str, kind: str) -> None:
+    table = [("/", "rootfs"), (point, kind), ("/mnt/shared", "xfs")]
+    mounts = [SimpleNamespace(mountpoint=mountpoint, fstype=fstype) for mountpoint, fstype in table]
+    monkeypatch.setattr("psutil.disk_partitions", lambda **_: mounts)
+    assert filesystem.file_system(Path("/mnt/share/jobs.db")) == kind
 
 
 def test_a_file_on_a_network_file_system_is_warned_of_or_refused(

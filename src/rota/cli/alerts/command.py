@@ -16,7 +16,8 @@ from typing import NoReturn
 import click
 
 from rota._utils.clock import SECOND, monotonic
-from rota._utils.formats import format_duration, plural
+from rota._utils.durations import format_duration
+from rota._utils.formats import plural
 from rota._utils.os_signals import Stop, stop_on_terminate
 from rota.admin.health.alerts.messages import Message, compose, compose_test
 from rota.admin.health.alerts.rules import Policy

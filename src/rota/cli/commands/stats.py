@@ -7,7 +7,8 @@ import sys
 import click
 
 from rota._utils.clock import SECOND, Micros
-from rota._utils.formats import format_duration, plural
+from rota._utils.durations import format_duration
+from rota._utils.formats import plural
 from rota.admin.history import GroupBy
 from rota.admin.records import stats_record
 from rota.admin.stats import Stats

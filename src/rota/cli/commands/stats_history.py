@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rota._utils.clock import SECOND, Micros, to_datetime
-from rota._utils.formats import format_duration
+from rota._utils.durations import format_duration
 from rota.admin import Histogram, Summary
 from rota.admin.history import GroupBy
 from rota.admin.records import Record, iso_timestamp, to_seconds
@@ -63,7 +63,7 @@ def _row(by: GroupBy, summary: Summary) -> Row:
 def _duration(value: Micros | None) -> str:
     if value is None:
         return "-"
-    return "<1ms" if value < 1_000 else format_duration(value / SECOND)
+    return "<1 ms" if value < 1_000 else format_duration(value / SECOND)
 
 
 def _times(histogram: Histogram) -> Record | None:

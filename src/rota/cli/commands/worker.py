@@ -408,7 +408,7 @@ def supervise(
 
     spec, folder = app_spec(ctx) if host_loader(ctx) is None else ("", Path.cwd())
     if max_memory is not None and not MEASURABLE:
-        raise click.UsageError("--max-memory: this platform does not report a process's memory use; use --max-jobs")
+        raise click.UsageError("--max-memory is not available on Windows: use --max-jobs")
     silence = 2 * lease if wedged_after is None else wedged_after
     if silence < lease:
         raise click.UsageError(

@@ -7,8 +7,7 @@ from collections.abc import Sequence
 import click
 
 from rota._utils.clock import Micros
-from rota._utils.formats import elapsed, plural
-from rota._utils.usage import format_size
+from rota._utils.formats import elapsed, format_size, plural
 from rota.admin.batches import running_jobs
 from rota.admin.records import decode_payload, job_record, worker_record
 from rota.admin.workers import ask, deadline_of, describe_workers, wait_for

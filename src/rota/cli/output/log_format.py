@@ -14,7 +14,7 @@ from textwrap import indent
 import msgspec
 
 from rota._utils.clock import SECOND
-from rota._utils.durations import format_seconds
+from rota._utils.durations import format_duration
 from rota._utils.log_records import extra_of
 from rota.codec.text import escape, json_visible, one_line, visible
 from rota.tasks.current_job import running_job
@@ -97,13 +97,13 @@ def json_line(record: logging.LogRecord, process: str | None = None) -> str:
 def _event_text(event: Event) -> str:
     details = [event.id[-6:]]
     if event.took or event.kind is EventKind.SUCCEEDED:
-        details.append(f"{event.took / 1000:.1f} ms" if event.took < SECOND else f"{event.took / SECOND:.2f} s")
+        details.append(format_duration(event.took / SECOND))
     if event.max_attempts and event.kind in (EventKind.AGAIN, EventKind.FAILED):
         details.append(f"attempt {event.attempt} of {event.max_attempts}")
     elif event.attempt > 1 and event.kind is EventKind.SUCCEEDED:
         details.append(f"attempt {event.attempt}")
     if event.kind is EventKind.AGAIN:
-        details.append(f"again in {format_seconds((event.wait or 0) / SECOND)}")
+        details.append(f"again in {format_duration((event.wait or 0) / SECOND)}")
     elif event.kind is EventKind.FAILED:
         details.append("no more attempts" if event.attempt >= event.max_attempts else "given up")
     return f"{one_line(str(event))}  [{', '.join(details)}]"

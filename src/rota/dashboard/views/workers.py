@@ -8,7 +8,7 @@ from typing import Any
 
 from werkzeug.wrappers import Response
 
-from rota._utils.usage import format_size
+from rota._utils.formats import format_size
 from rota.admin.batches import running_jobs
 from rota.admin.workers import ask
 from rota.dashboard import forms

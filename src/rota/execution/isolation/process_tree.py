@@ -10,9 +10,11 @@ from collections.abc import Collection
 from contextlib import suppress
 from pathlib import Path
 
+import psutil
+
 
 def kill_tree(pid: int, known: Collection[int] = ()) -> None:
-    """Kill the process group that `pid` leads. On Linux and Windows, also kill descendants that left the group.
+    """Kill the process group that `pid` leads, and the descendants that left the group.
 
     `known` are its recent `members`. One that has left the session cannot be found once its parent has exited.
     """
@@ -32,7 +34,7 @@ def kill_tree(pid: int, known: Collection[int] = ()) -> None:
 
 
 def terminate_programs(pid: int, known: Collection[int]) -> None:
-    """Send SIGTERM to these `members` of the tree that `pid` leads, or to its group on a system that cannot list them."""
+    """Send SIGTERM to these `members` of the tree that `pid` leads, or to its group if they could not be listed."""
     targets = set(known) - {pid} if known else {-pid}
     for target in targets:
         with suppress(OSError):  # it has exited, or belongs to another user
@@ -76,17 +78,16 @@ def _watch(sentinel: int, parent: int | None) -> None:
 
 
 def members(leader: int) -> set[int]:
-    """Return the processes of this leader's session and their descendants. Empty on a system without Linux's `/proc`."""
+    """Return the processes of this leader's session and their descendants. Empty on Windows, which has no sessions."""
     children: dict[int, list[int]] = {}
     pending: list[int] = []
-    with suppress(OSError):
-        for entry in Path("/proc").iterdir():
-            if entry.name.isdecimal():
-                with suppress(OSError, ValueError):
-                    _state, parent, _group, session = (entry / "stat").read_bytes().rpartition(b")")[2].split()[:4]
-                    children.setdefault(int(parent), []).append(int(entry.name))
-                    if int(session) == leader:
-                        pending.append(int(entry.name))
+    if sys.platform != "win32":
+        with suppress(OSError):  # file descriptors may be exhausted
+            for pid in psutil.pids():
+                with suppress(psutil.Error, OSError):  # it has exited
+                    children.setdefault(psutil.Process(pid).ppid(), []).append(pid)
+                    if pid and os.getsid(pid) == leader:  # macOS lists a process 0, which `getsid` takes for the caller
+                        pending.append(pid)
     found: set[int] = set()
     while pending:
         found.add(pid := pending.pop())

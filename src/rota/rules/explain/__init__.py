@@ -24,7 +24,7 @@ from rota.rules.explain.occupancy import (
     timeout_of,
     unserved_remedy,
 )
-from rota.rules.explain.phrases import format_duration, format_runtime, format_time
+from rota.rules.explain.phrases import format_time, rough_duration
 from rota.rules.explain.waits import Wait, wait_sentences
 from rota.rules.limits.status import LimitStatus
 from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
@@ -262,14 +262,14 @@ def _due(job: JobRow, now: Micros) -> str:
     if job.blocked:
         return f"It starts at {format_time(job.earliest)} at the earliest." if job.earliest > now else ""
     if job.due > now and job.listening:
-        return f"It waits until {format_time(job.due)} at the latest, for another {format_duration(job.due - now)}."
+        return f"It waits until {format_time(job.due)} at the latest, for another {rough_duration(job.due - now)}."
     if job.due > now:
-        return f"It is due at {format_time(job.due)}, in {format_duration(job.due - now)}."
-    return f"It became due {format_duration(now - job.due)} ago, at {format_time(job.due)}: the next worker to poll queues it."
+        return f"It is due at {format_time(job.due)}, in {rough_duration(job.due - now)}."
+    return f"It became due {rough_duration(now - job.due)} ago, at {format_time(job.due)}: the next worker to poll queues it."
 
 
 def _waiting(job: JobRow, now: Micros) -> str:
-    return f"It has been due for {format_duration(max(0, now - job.due))}, since {format_time(job.due)}."
+    return f"It has been due for {rough_duration(max(0, now - job.due))}, since {format_time(job.due)}."
 
 
 def _expiry(job: JobRow, now: Micros) -> str:
@@ -277,10 +277,10 @@ def _expiry(job: JobRow, now: Micros) -> str:
         return ""
     at = format_time(job.expires_at)
     if job.expires_at <= now:
-        return f"It expired {format_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
+        return f"It expired {rough_duration(now - job.expires_at)} ago, at {at}: the next worker to poll cancels it."
     if job.expires_at <= job.earliest:
         return f"It expires at {at}, before it is due, so it will not run."
-    return f"It expires at {at}, in {format_duration(job.expires_at - now)}, unless it has started."
+    return f"It expires at {at}, in {rough_duration(job.expires_at - now)}, unless it has started."
 
 
 def _debounce(job: JobRow) -> str:
@@ -308,10 +308,10 @@ def _paused(pause: PauseRow, now: Micros) -> str:
 def _describe_pause(pause: PauseRow, now: Micros) -> str:
     who = f" by {pause.by}" if pause.by else ""
     what = describe_pause(pause.queue)
-    text = f"{what[0].upper()}{what[1:]} has been paused{who} for {format_duration(max(0, now - pause.at))}"
+    text = f"{what[0].upper()}{what[1:]} has been paused{who} for {rough_duration(max(0, now - pause.at))}"
     if pause.until is None:
         return text
-    return f"{text}, until {format_time(pause.until)}, for another {format_duration(max(0, pause.until - now))}"
+    return f"{text}, until {format_time(pause.until)}, for another {rough_duration(max(0, pause.until - now))}"
 
 
 def _position(ahead: int | None) -> str:
@@ -378,7 +378,7 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
     until = (
         ""
         if limit.opens_at is None
-        else f"until {format_time(limit.opens_at)}, for {another} {format_duration(limit.opens_at - now)}"
+        else f"until {format_time(limit.opens_at)}, for {another} {rough_duration(limit.opens_at - now)}"
     )
     if limit.closed_until is not None:
         return [f"{name} {until or 'now'}: a job hit an external limit and requested a cooldown.", others]
@@ -409,13 +409,13 @@ def _join_names(names: Sequence[str]) -> str:
 
 
 def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
-    since = "" if job.claimed_at is None else f" for {format_duration(max(0, now - job.claimed_at))}"
+    since = "" if job.claimed_at is None else f" for {rough_duration(max(0, now - job.claimed_at))}"
     status = "is starting" if is_starting(job, now) else f"has been running{since}"
     worker = _worker_of(job, workers)
     text = f"It {status} on {_describe_worker(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
     if worker is None or worker.lease_until > now:
         return text
-    late = format_duration(now - worker.lease_until)
+    late = rough_duration(now - worker.lease_until)
     return f"{text} That worker's lease expired {late} ago: any other worker will rescue the job."
 
 
@@ -444,7 +444,7 @@ def _what_ends_it(
     else:
         how = "A thread cannot be stopped, so it runs until the task returns or checks should_stop."
     if (timeout := timeout_of(job, task)) is not None and job.claimed_at is not None:
-        limit = f"Its timeout of {format_duration(timeout)} ends the attempt at {format_time(job.claimed_at + timeout)}."
+        limit = f"Its timeout of {rough_duration(timeout)} ends the attempt at {format_time(job.claimed_at + timeout)}."
     else:
         limit = "" if task is None else "It has no timeout."
     return [
@@ -457,7 +457,7 @@ def _what_ends_it(
 
 def _orphaned(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     """Describe a running job in a locked store. Its worker's lease has expired, or the store could not have been locked."""
-    since = "" if job.claimed_at is None else f"{format_duration(max(0, now - job.claimed_at))} ago "
+    since = "" if job.claimed_at is None else f"{rough_duration(max(0, now - job.claimed_at))} ago "
     began = (
         f"It began {since}on {_describe_worker(job, _worker_of(job, workers))}, attempt {job.attempt} of {job.max_attempts}."
     )
@@ -476,11 +476,11 @@ def _finished(job: JobRow, now: Micros) -> str:
     when = (
         ""
         if job.finished_at is None
-        else f" {format_duration(max(0, now - job.finished_at))} ago, at {format_time(job.finished_at)}"
+        else f" {rough_duration(max(0, now - job.finished_at))} ago, at {format_time(job.finished_at)}"
     )
     started = not job.expired
     attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt and started else ""
-    ran = "" if job.took is None or not started else f", after {format_runtime(job.took)}"
+    ran = "" if job.took is None or not started else f", after {rough_duration(job.took)}"
     reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"
     verb = "was cancelled" if job.state is State.CANCELLED else str(job.state)
     return f"It {verb}{when}{attempt}{ran}{reason}."

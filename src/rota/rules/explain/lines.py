@@ -9,7 +9,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota._utils.formats import plural
 from rota.model import JobRow
-from rota.rules.explain.phrases import format_duration
+from rota.rules.explain.phrases import rough_duration
 from rota.rules.limits.forecasts import time_to_admit
 from rota.rules.limits.status import LimitStatus
 
@@ -54,4 +54,4 @@ def line_sentence(line: Line, limit: LimitStatus) -> str:
     text = f"{count.capitalize()} {'is' if line.ahead == 1 else 'are'} ahead of it"
     if line.wait is None:
         return f"{text}."
-    return f"{text}: {'over' if line.is_cut else 'about'} {format_duration(line.wait)} at {limit.size}."
+    return f"{text}: {'over' if line.is_cut else 'about'} {rough_duration(line.wait)} at {limit.size}."

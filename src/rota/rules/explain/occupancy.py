@@ -13,7 +13,7 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros
 from rota._utils.formats import plural
 from rota.model import Count, JobRow, State, WorkerRow
-from rota.rules.explain.phrases import format_duration
+from rota.rules.explain.phrases import rough_duration
 from rota.rules.options import timeout_in
 from rota.rules.queues.choice import write_queues
 from rota.rules.queues.pauses import is_paused
@@ -96,7 +96,7 @@ def occupancy_sentences(load: Occupancy, now: Micros) -> list[str]:
         longest = min(load.running, key=lambda job: job.claimed_at or now)
         if (ran := now - (longest.claimed_at or now)) >= _LONG:
             sentences.append(
-                f"Job {longest.id} has held its slot for {format_duration(ran)}: "
+                f"Job {longest.id} has held its slot for {rough_duration(ran)}: "
                 f"see where it is with rota jobs stack {longest.id}."
             )
     if load.rivals:

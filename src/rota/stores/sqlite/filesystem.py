@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import os
-import re
 import shutil
 from pathlib import Path
 
@@ -18,8 +17,6 @@ _SHARED = frozenset(
 
 _MIN_FREE = 4 * 1024 * 1024
 """The free bytes below which a disk counts as full. The write-ahead log grows about this much between checkpoints."""
-
-_OCTAL = re.compile(r"\\([0-7]{3})")
 
 
 def check_writable(path: Path) -> None:
@@ -65,20 +62,21 @@ def warning(path: Path) -> str | None:
     return None
 
 
-def file_system(path: Path, table: Path = Path("/proc/mounts")) -> str:
+def file_system(path: Path) -> str:
     """Return the kernel's name for the type of a path's file system, or an empty string if there is no mount table."""
+    import psutil  # slow to import
+
     try:
-        lines = os.fsdecode(table.read_bytes()).splitlines()
+        mounts = psutil.disk_partitions(all=True)
     except OSError:
         return ""
     resolved = path.resolve()
     # The deepest mount point that contains the path decides. If several mounts have that point, the last hides the others.
     depth = -1
     kind = ""
-    for line in lines:
-        _, mount, found, *_ = line.split(" ")
-        point = Path(_OCTAL.sub(lambda escaped: chr(int(escaped[1], 8)), mount))  # the kernel writes a space as \040
+    for mount in mounts:
+        point = Path(mount.mountpoint)
         if resolved.is_relative_to(point) and len(point.parts) >= depth:
             depth = len(point.parts)
-            kind = found
+            kind = mount.fstype
     return kind

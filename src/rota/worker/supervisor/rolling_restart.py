@@ -8,7 +8,7 @@ from rota._utils.memory import resident
 from rota.worker.supervisor.child import Slot
 
 MEASURABLE = sys.platform != "win32"
-"""Whether a process's memory can be measured on this platform."""
+"""Whether a worker's memory can be measured. On Windows, the child process may be only a virtual environment's launcher."""
 
 
 class RollingRestart:

@@ -10,7 +10,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota._utils.dataclass_view import like_dataclass
-from rota._utils.durations import format_seconds
+from rota._utils.durations import format_duration
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import (
@@ -217,4 +217,4 @@ def join_names(names: Sequence[str]) -> str:
 
 
 def ago(time: Micros, now: Micros) -> str:
-    return f"{format_seconds(round((now - time) / SECOND))} ago"
+    return f"{format_duration(round((now - time) / SECOND))} ago"

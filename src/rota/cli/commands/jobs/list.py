@@ -11,7 +11,8 @@ import click
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
-from rota._utils.formats import elapsed, format_duration, plural
+from rota._utils.durations import format_duration
+from rota._utils.formats import elapsed, plural
 from rota.admin.audit import records_of_job
 from rota.admin.batches import last_call
 from rota.admin.jobs import find, where
