@@ -15,6 +15,7 @@ from rota.rules.history.rollup import HOUR, INDEX, MINUTE, PENDING, series_name
 from rota.stores.shared.history import history_of
 from rota.testing.contract.helpers import claim, join
 from support.apps import Clock
+from support.custom_store import CustomStore
 
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
@@ -157,14 +158,14 @@ def test_history_can_be_switched_off() -> None:
         assert rows(app, PENDING) == rows(app, INDEX) == app.history_totals() == []
 
 
-def test_a_store_without_the_role_runs_jobs_and_refuses_only_history(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delattr(type(memory.store), "built_in")
-    monkeypatch.setattr(memory.store, "read_history", None)
+def test_a_store_without_history_runs_jobs_and_refuses_only_that(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    custom = CustomStore(memory.store)
+    monkeypatch.setattr(memory._lazy_store, "_store", custom)
     memory.pause("default")
     assert memory.resume("default")
     run(memory)
     assert memory.stats().states["succeeded"] == 1
-    with pytest.raises(NotSupported, match="keeps no history"):
+    with pytest.raises(NotSupported, match="does not support a history"):
         memory.history()
 
 

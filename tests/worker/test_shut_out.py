@@ -1,4 +1,4 @@
-"""A worker that a version gate shuts out stops as in an ordinary shutdown."""
+"""A worker that a newer Rota shuts out stops as in an ordinary shutdown."""
 
 from __future__ import annotations
 
@@ -8,15 +8,15 @@ import pytest
 
 from rota import Rota
 from rota._utils.clock import SECOND, machine_now, monotonic
+from rota.errors import SchemaMismatch
 from rota.model import State
-from rota.stores.base.gates import Gate
+from rota.testing.contract.helpers import LEASE, claim, join, queued, running, state
 from support.app_helpers import claimed
+from support.newer_schema import shut_out
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.all_stores
-
-FUTURE = Gate(schema=999, layout=999)
 
 
 @pytest.mark.parametrize("reconnects", [False, True])
@@ -26,10 +26,10 @@ def test_it_finishes_its_running_job_and_claims_no_other(
     began = threading.Event()
     app.task(name="export", max_attempts=1)(lambda: (began.set(), go.wait(PATIENCE)))
     with working(app, concurrency=1, lease=1, shutdown_timeout=PATIENCE) as worker:
-        running = app.send("export")
+        job = app.send("export")
         assert began.wait(PATIENCE)  # a job that is only claimed would be released
         waiting = app.send("export")
-        app.store.require(FUTURE)
+        shut_out(app.store)
         past_lease, shut_out_at = machine_now() + SECOND, monotonic()
         eventually(lambda: "install a newer Rota here" in caplog.text)
         if reconnects:
@@ -39,7 +39,7 @@ def test_it_finishes_its_running_job_and_claims_no_other(
         assert worker.health().live
         go.set()
         assert worker.wait(PATIENCE)
-    assert (running.refresh().status, waiting.refresh().status) == (State.SUCCEEDED, State.QUEUED)
+    assert (job.refresh().status, waiting.refresh().status) == (State.SUCCEEDED, State.QUEUED)
     assert "install a newer Rota here" in worker.trouble
     assert app.workers() == []
 
@@ -50,7 +50,7 @@ def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: thr
     with working(app, shutdown_timeout=0.1) as worker:
         job = app.send("export")
         assert begun.wait(PATIENCE)
-        app.store.require(FUTURE)
+        shut_out(app.store)
         assert worker.wait(PATIENCE)
         go.set()
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
@@ -59,5 +59,27 @@ def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: thr
 def test_check_does_not_report_it_as_crashed(app: Rota) -> None:
     app.send("export")
     claimed(app)
-    app.store.require(FUTURE)
+    shut_out(app.store)
     assert "fallen" not in [problem.name for problem in app.check()]
+
+
+def test_it_keeps_its_lease_until_it_leaves(store) -> None:
+    worker, id = join(store, now=machine_now()), queued(store)
+    claim(store, worker)
+    [row] = store.workers()
+    shut_out(store)
+    with pytest.raises(SchemaMismatch):
+        store.beat(worker, [], row.lease_until - 1)
+    assert store.lost(10, row.lease_until).lost == []
+    store.leave(worker, row.lease_until)
+    assert (state(store, id), store.workers()) == (State.QUEUED, [])
+
+
+def test_its_jobs_are_rescued_if_it_dies(store) -> None:
+    now = machine_now()
+    job = running(store, worker := join(store, now=now))
+    queued(store)
+    join(store, now=now, lease=1)  # gives the first rescue a reason to run
+    shut_out(store)
+    assert (store.lost(9, now + LEASE - 1).lost, claim(store, worker)) == ([], [])
+    assert [lost.id for lost in store.lost(9, now + LEASE).lost] == [job.id]

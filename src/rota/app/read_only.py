@@ -47,9 +47,6 @@ class _ReadOnlyStore:
 
     def close(self) -> None: ...
 
-    def require(self, gate: object) -> None:
-        """A gate only protects what is written."""
-
     def waiter(self, id: str) -> Waiter:
         """Return one that polls, because watching a job is a write."""
         return Waiter()

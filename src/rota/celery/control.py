@@ -46,7 +46,7 @@ ALIVE_FOR = 8.0
 """Seconds after its last report at which a worker no longer replies."""
 _MARKS_KEPT = 3600.0
 _HAS_MAILBOX = b"mailbox"
-"""What a worker reports if it takes commands. Those of older releases do not."""
+"""What a worker reports if it takes commands."""
 
 
 def report_alive(url: str, worker: str) -> None:
@@ -123,7 +123,7 @@ class Control:
         mailbox.request_shutdown(self._url, worker.id)
         if self._has_mailbox(worker):
             return {"ok": "shutting down"}
-        log.warning(problem := f"{worker.name} is still starting, or runs an older Rota that only SIGTERM shuts down")
+        log.warning(problem := f"{worker.name} is still starting, so only SIGTERM shuts it down")
         return {"error": problem}
 
     def workers(self) -> list[WorkerRow]:

@@ -172,7 +172,7 @@ def _start_heartbeats(controller: Any, worker: Worker, url: str, beats: _Heartbe
     def report() -> None:
         with tolerating("the worker may stop replying to control commands", kind=RotaError):
             report_alive(url, worker.id)
-            getattr(store_at(url), "close_unused", lambda _: None)(ALIVE_FOR / 4)  # its threads opened one each when they met
+            store_at(url).close_unused(ALIVE_FOR / 4)  # its threads opened one each when they met
 
     actions: list[tuple[Callable[[], object], float]] = [(report, ALIVE_FOR / 4)]
     if beats.interval is not None:

@@ -1,6 +1,6 @@
 """The facts that Rota keeps in a job's context, beside the user's context variables.
 
-They have no columns: few jobs have one, and a debounced call replaces them with the context, also on the last release. Give a
+They have no columns: few jobs have one, and a debounced call replaces them with the context. Give a
 new fact a field in `rota.model.jobs.FIELDS` instead. A batch is a member too, at a fixed place: see `rota.model.batches`.
 """
 

@@ -1,4 +1,4 @@
-"""Reads causes from the messages of records that have none: those of releases up to 0.2.0, and of stores written for them.
+"""Reads causes from the messages of records that have none: those of releases up to 0.2.0.
 
 No other module may act on the wording of a message.
 """

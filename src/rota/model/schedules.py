@@ -20,7 +20,7 @@ class StoredSchedule(Struct, frozen=True):
 
     state: ScheduleRow
     job: NewJob
-    """Each run gives it an id and a due time. Until then, its id is that of `rota.rules.schedules.legacy`."""
+    """Each run gives it an id and a due time. Until then, its id is empty, or in the form of `rota.rules.schedules.legacy`."""
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""
@@ -31,7 +31,7 @@ class StoredSchedule(Struct, frozen=True):
     inherited_key: tuple[tuple[str, Any], ...] | None = None
     """The options of the unique key that follow the task, each with its last value. `None` if 0.5.0 created the schedule.
 
-    That release would drop them from `inherited`. It keeps this field, so a job with another value shows that it has set one.
+    If the job has another value, that option was set since.
     """
     lost_tenant: bool = False
     """Whether Rota has paused it because its tenant did not exist."""

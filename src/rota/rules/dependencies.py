@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, Link, State
-from rota.rules.steps.names import ERROR, GATHER, INBOX, ONCE, REJECTED, SIGNAL, STREAM, split_name, stored_name, wait_mark
+from rota.rules.steps.names import ERROR, INBOX, ONCE, REJECTED, SIGNAL, split_name, stored_name, wait_mark
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
@@ -79,11 +79,6 @@ def is_replaceable(signal: Link, steps: Iterable[Link]) -> bool:
 def parent_ids(links: Iterable[Link]) -> list[str]:
     """Return the ids of the parents and children that these links lead to, in order. A predecessor is neither."""
     return sorted({link.parent for link in links if link.parent is not None and link.n})
-
-
-def uses_signals(exported: ExportedJob) -> bool:
-    """Return whether a job needs the features of `rota.stores.base.messages.SignalStore`."""
-    return exported.job.halt or any(split_name(link.name)[1] in (SIGNAL, GATHER, STREAM, INBOX) for link in exported.links)
 
 
 def uncounted(exported: ExportedJob) -> list[Link]:

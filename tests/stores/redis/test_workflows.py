@@ -49,16 +49,13 @@ def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
     ] == []
 
 
-@pytest.mark.parametrize("older_worker", [False, True])
-def test_followers_share_a_large_result_unless_that_would_stop_a_worker(store, keys, older_worker):
+def test_followers_share_a_large_result(store, keys):
     worker = join(store)
-    if older_worker:
-        keys.hset("{rota}:worker_versions", join(store), 3)
     parent, result = running(store, worker), f'"{"x" * 100_000}"'
     followers = [queued(store, after=after(parent.id, output=True)) for _ in range(10)]
     finish(store, worker, parent, Succeeded(result), keep=False)
     assert {store.links(id, 1)[0].result for id in followers} == {result}
     copies = sum(keys.memory_usage(key, samples=0) for key in keys.scan_iter()) // len(result)
-    assert (copies > 10, int(keys.hget("{rota}:version", "needs"))) == ((True, 3) if older_worker else (False, 4))
+    assert copies < 10
     store.change(Transition.DELETE, followers, NOW)
     assert list(keys.scan_iter("*kept*")) == []

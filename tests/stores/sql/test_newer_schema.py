@@ -15,6 +15,7 @@ from psycopg import sql
 from rota import Rota
 from rota.errors import SchemaMismatch
 from rota.model import State
+from rota.stores import open_store
 from rota.stores.sql import migrate, queries
 from rota.stores.sql.migrate import locks
 from rota.worker import Worker
@@ -215,3 +216,11 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
     for _, name, text in queries.migrations(kind):
         if migrate.compatibility(name, text)[0]:
             assert not [statement for statement in queries.statements(text) if not harmless.match(statement)], name
+
+
+def test_a_later_migration_keeps_the_required_version(shared_url: str) -> None:
+    with closing(open_store(shared_url)) as store:
+        database = store._database
+        database.transaction(lambda run: run("record_needs", {"needs": migrate.LAST_RELEASE + 1}))
+        migrated(shared_url, GO_ON)
+        assert database.read("needs", {})[0][0] == migrate.LAST_RELEASE + 1

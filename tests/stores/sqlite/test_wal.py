@@ -13,12 +13,14 @@ import pytest
 from rota import Rota
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
+from rota.app.read_only import _READS
 from rota.model import (
     Adopted,
     ClaimRequest,
     Completion,
     Edit,
     Filter,
+    HistoryRange,
     LimitState,
     NewJob,
     Report,
@@ -29,6 +31,7 @@ from rota.model import (
     Transition,
     WorkerRow,
 )
+from rota.model.queries import TextFilter, TextPattern
 from rota.stores import open_store
 from rota.stores.base import Store
 from rota.testing.contract.schedules import DUE, FIRED
@@ -92,8 +95,32 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "load": lambda store, id: _sealed(store, lambda: store.load("s", store.dump(None, 1))),
     "load rooms": lambda store, id: _sealed(store, lambda: store.load_rooms("s", [LimitState("l", "", 1)])),
 }
-BESIDE = {"open", "close", "twin", "line", "dialect", "url", "seal", "unseal"}
-"""What begins and ends the use of a file, and does nothing else with it, and what others here do as well."""
+LOOKS |= {
+    name.replace("_", " "): lambda store, id, name=name, arguments=arguments: getattr(store, name)(*arguments(id))
+    for names, arguments in (
+        ("finished_counts unfinished_counts unsettled_counts version_counts waiting_queues holding_partitions", lambda id: ()),
+        ("retentions prune_positions full_disk locked_jobs server_start", lambda id: ()),
+        ("blocking_halted cancel_expired due_schedules failures retrying signal_waits sweep_logs", lambda id: (1,)),
+        ("list_key_sizes list_keys schedule_keys", lambda id: (1,)),
+        ("halted_job job_detail kept_outcome last_items logs steps", lambda id: (id,)),
+        ("followers last_attempts links unread_messages backlogs", lambda id: (id, 1)),
+        ("error_types failure_times followed waiting with_links retry_fresh", lambda id: ([id],)),
+        ("find_key_sizes find_keys find_rooms stored_schedules used_keys", lambda id: ([("t", "k")],)),
+        ("held_jobs permit_holders", lambda id: ("concurrency of t", "", 1)),
+    )
+    for name in names.split()
+}
+LOOKS |= {
+    "scan": lambda store, id: next(store.scan(Filter())),
+    "scan text": lambda store, id: next(store.scan_text(Filter(), TextFilter((TextPattern("t"),)), None)),
+    "scan owned": lambda store, id: next(store.scan_owned(Filter(), "ada", None), None),
+    "scan scheduled": lambda store, id: next(store.scan_scheduled(Filter(), None), None),
+    "scheduled at": lambda store, id: store.scheduled_at(0, 1),
+    "first links": lambda store, id: store.first_links(id, ["a"]),
+    "early signal bytes": lambda store, id: store.early_signal_bytes(id, "a"),
+    "read history": lambda store, id: store.read_history([HistoryRange("a")]),
+    "scan from": lambda store, id: next(store.scan_from(Filter(), None, oldest_first=True)),
+}
 
 
 @pytest.fixture
@@ -126,10 +153,9 @@ def test_after_each_operation_the_log_can_be_emptied(path: Path, store: Store) -
             assert other.execute("pragma wal_checkpoint(truncate)").fetchone() == (0, 0, 0), name
 
 
-def test_no_operation_is_left_out() -> None:
-    members = {name for role in Store.__mro__ for name in (*vars(role), *vars(role).get("__annotations__", ()))}
-    promised = {name for name in members if not name.startswith("_")}
-    assert promised - {name.replace(" ", "_") for name in LOOKS} == BESIDE
+def test_no_read_is_left_out() -> None:
+    """A write ends its transaction with its commit."""
+    assert _READS - {name.replace(" ", "_") for name in LOOKS} == set()
 
 
 def test_a_worker_that_has_nothing_to_do_lets_the_log_be_emptied(path: Path) -> None:

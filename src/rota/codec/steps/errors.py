@@ -1,7 +1,7 @@
 """Stores the error of a step as JSON, and rebuilds it so that a replay handles it in the same way.
 
 Rebuilding imports nothing and calls no constructor of the application's. What could not be stored whole fails the job when it
-is used. Earlier releases read these records too: they skip a field that they do not know, and take such a tag as unsaved.
+is used.
 """
 
 from __future__ import annotations
@@ -85,7 +85,7 @@ class SavedError(Struct, frozen=True, omit_defaults=True):
     inner_tries: dict[str, int] = {}
     """How often each step inside this one had raised by then."""
     text: Value | None = None
-    """Its `str`. Earlier releases saved neither this nor the following fields."""
+    """Its `str`. A stored record may lack this and the following fields."""
     representation: Value | None = None
     """Its `repr`."""
     calls: dict[str, Value] = {}

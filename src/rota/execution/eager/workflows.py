@@ -14,7 +14,6 @@ from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
 from rota.model.jobs import Envelope
 from rota.model.workflows import Appended
 from rota.rules.steps.names import INBOX, STREAM, split_name
-from rota.stores.base.gates import Gate
 
 _MAX_OUTCOMES = 100_000
 """How many finished jobs are remembered as possible parents."""
@@ -135,9 +134,6 @@ class EagerWorkflows:
             self._run(child)
             links.append(self._link(job, name, n, child.id, strict=False, output=True))
         return True
-
-    def require(self, gate: Gate) -> None:
-        pass
 
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         raise NotSupported(

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from typing import Protocol
 
 from rota._utils.clock import Micros
@@ -12,6 +13,7 @@ from rota.model.batches import Group, ItemClaim
 class BatchOperations(Protocol):
     """Claims of further items for a call of a batch."""
 
+    @abstractmethod
     def claim_items(self, request: ItemClaim, now: Micros | None = None) -> list[Claimed]:
         """Claim the oldest waiting items of a group, without permits, unless their queue or task is paused.
 
@@ -26,8 +28,7 @@ class BatchOperations(Protocol):
         item does this, and so does `claim_items`. No other item is queued early until the leading item appears in
         `ItemClaim.own`, so that the leading item's call finds a full batch.
         """
-        ...
 
+    @abstractmethod
     def count_items(self, group: Group, now: Micros | None = None) -> int:
         """Return how many new items of a group a call could take now, up to `Group.size`."""
-        ...

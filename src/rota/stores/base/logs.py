@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from abc import abstractmethod
 from collections.abc import Sequence
 from typing import Protocol
 
@@ -11,6 +12,7 @@ from rota.model.logs import LogRow
 class LogOperations(Protocol):
     """The logs of jobs."""
 
+    @abstractmethod
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
         """Add or replace the logs of runs. A row with empty data deletes its log.
 
@@ -18,15 +20,14 @@ class LogOperations(Protocol):
         another worker runs or has finished the job. A job keeps its last `MAX_RUNS` logs. The logs are deleted and pruned with
         their job, and `dump` and `load` transfer `ExportedJob.logs`.
         """
-        ...
 
+    @abstractmethod
     def logs(self, job: str) -> list[LogRow]:
         """Return the logs of a job's runs, oldest first."""
-        ...
 
+    @abstractmethod
     def sweep_logs(self, limit: int) -> int:
-        """Examine about `limit` logs, and delete those whose job was deleted by an earlier release of Rota.
+        """Examine about `limit` logs, and delete those whose job is gone. A save that races a delete can leave such a log.
 
         Returns the number of such jobs. The next call continues where this one stopped.
         """
-        ...

@@ -24,7 +24,7 @@ def declaration_row(worker: WorkerRow, schedules: Iterable[ScheduleKey], now: Mi
 
 
 def declarations(store: Store) -> list[Declaration]:
-    """Return the declarations of recent workers, live or not. Workers of 0.2.0, and those without history, record none."""
+    """Return the declarations of recent workers, live or not. Workers without history record none."""
     if (table := series_table(store)) is None:
         return []
     try:

@@ -21,7 +21,7 @@ Change = Callable[[Mapping[str, Streak]], Mapping[str, Streak | None]]
 
 
 def read_streaks(store: Store) -> dict[str, Streak]:
-    """Return the streaks by task. Workers of Rota 0.3.0, and workers without history, record no streaks."""
+    """Return the streaks by task. Workers without history record no streaks."""
     if (table := series_table(store)) is None:
         return {}
     return {streak.task: streak for streak in table.records(STREAKS, Streak)}

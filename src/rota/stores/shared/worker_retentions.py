@@ -8,7 +8,7 @@ from rota._utils.clock import Micros
 from rota.model import State, WorkerRow
 
 _APP = ""
-"""The key of the app's retention. No task has this name, so workers of 0.6.0 ignore it."""
+"""The key of the app's retention. No task has this name."""
 _decode = json.Decoder(dict[str, dict[State, Micros]]).decode
 
 

@@ -14,16 +14,18 @@ from typing import NamedTuple
 
 from rota.errors import SchemaMismatch
 from rota.model import Migration
-from rota.stores.base.gates import LAST_RELEASE
 from rota.stores.sql import queries
-from rota.stores.sql.database import Run, run_steps
-from rota.stores.sql.gate import shut_out_steps
+from rota.stores.sql.database import Run
 
 log = logging.getLogger("rota")
 
 TABLE = """\
 create table if not exists rota_migrations (version integer primary key, name text not null, applied_at bigint not null);"""
 """Records which migrations have run. It is the only table that no migration creates."""
+
+LAST_RELEASE = 40
+"""The schema version of the last release, whose workers must run beside those of this one. A migration shuts out older ones."""
+_TOO_OLD = "it is too old for this store: install a newer Rota there"
 
 _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<remark>[^\n]+))?\.\n")
 
@@ -160,7 +162,7 @@ def compatibility(name: str, text: str) -> tuple[bool, str]:
     assert header is not None, f"the first line of {name} does not state whether older processes can keep running"
     # `LAST_RELEASE` is the oldest release whose processes may share a store with this release. To shut out older processes, the
     # migration with that release's schema version counts as incompatible, whatever its first line says.
-    if name.startswith(f"{LAST_RELEASE.schema:04}_"):
+    if name.startswith(f"{LAST_RELEASE:04}_"):
         return False, "only those of the last release can run beside this one"
     return header["effect"] == "go on", header["remark"] or ""
 
@@ -259,7 +261,7 @@ def migrate(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[
         for index in concurrent_indexes(dialect):
             execute_sql(index.blocking)
     run("record_needs", {"needs": required_version(dialect)})
-    run_steps(run, shut_out_steps(LAST_RELEASE))
+    shut_out(run, LAST_RELEASE)
     return ran
 
 
@@ -346,3 +348,11 @@ def table_of(statement: str) -> str | None:
         if found := pattern.match(statement):
             return found[1]
     return None
+
+
+def shut_out(run: Run, version: int) -> None:
+    """Stop the live workers that do not support this schema version from claiming, without waiting for their next heartbeat."""
+    # `suspend_outdated` renames the workers, and waits for their claims in progress. Only a second statement can see the jobs
+    # of those claims, and so which workers have jobs.
+    if run("suspend_outdated", {"needs": version, "trouble": _TOO_OLD, "now": None}):
+        run("expire_outdated", {})

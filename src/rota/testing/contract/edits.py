@@ -19,6 +19,7 @@ from rota.testing.contract.helpers import (
     ids,
     job_in,
     join,
+    needs,
     new,
     put,
     queued,
@@ -161,6 +162,7 @@ class Editing:
             assert sleeper.notified(SOON)
 
 
+@needs("limits")
 class EditingHeld:
     def test_a_held_job_is_queued_and_held_again_while_there_is_no_room(self, store: Store) -> None:
         worker, [first, second, _] = _one_runs(store)

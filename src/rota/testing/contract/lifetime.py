@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import os
 import warnings
+from typing import get_args
 
 import pytest
 
 from rota._utils.clock import SECOND, machine_now
 from rota.stores.base import Store
+from rota.stores.base.capabilities import Capability
 from rota.testing.contract.helpers import claim, join, queued, state
 
 
 class Lifetime:
-    def test_a_store_has_every_operation(self, store: Store) -> None:
-        promised = {name for name in {**vars(Store), **Store.__annotations__} if not name.startswith("_")}
-        assert {name for name in promised if not hasattr(store, name)} == set()
+    def test_a_store_declares_known_capabilities(self, store: Store) -> None:
+        assert Store in type(store).__mro__
+        assert store.capabilities <= set(get_args(Capability))
 
     def test_opening_twice_is_opening_once(self, store: Store) -> None:
         store.open()

@@ -10,7 +10,7 @@ from rota._utils.clock import SECOND, Micros
 from rota.model import ClaimRequest, Completion, FinishResult, PlainOnly
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
-from rota.testing.contract.helpers import NOW, ids, put
+from rota.testing.contract.helpers import NOW, having, ids, put
 from rota.testing.contract.limits.helpers import MAIL, ONE, RATE, admit_all, completion_of, job, join_worker, mail
 
 
@@ -45,6 +45,7 @@ class PlainClaims:
         assert (found.claimed, found.needs_admit) == ([], True)
 
     def test_plain_jobs_never_overtake_a_held_one_whose_permit_the_request_frees(self, store: Store) -> None:
+        having(store, "limits")
         worker = join_worker(store)
         put(store, job(), job())
         [running] = admit_all(store, worker, ONE)
@@ -54,6 +55,7 @@ class PlainClaims:
         assert (found.counted, found.claimed, found.needs_admit) == (frozenset([running.id]), [], True)
 
     def test_an_empty_plain_claim_reports_when_a_rate_admits_a_held_job(self, store: Store) -> None:
+        having(store, "limits")
         worker = join_worker(store)
         put(store, job(), job())
         admit_all(store, worker, mail(rate="1/s"))

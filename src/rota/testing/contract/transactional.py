@@ -6,7 +6,7 @@ import pytest
 
 from rota.model import Completion, Settled, State, Succeeded, Transition
 from rota.stores.base import Store
-from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, finish, join, row, running, state
+from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, finish, having, join, row, running, state
 
 NONE: frozenset[str] = frozenset()
 
@@ -24,6 +24,7 @@ class TransactionalCompletion:
 
     @pytest.mark.parametrize("outcome", OUTCOMES)
     def test_a_job_that_was_finished_stays_as_it_is(self, store: Store, outcome: str) -> None:
+        having(store, "transactions")
         worker = join(store)
         done = running(store, worker)
         assert finish(store, worker, done, Succeeded('"paid"'))
@@ -34,6 +35,7 @@ class TransactionalCompletion:
 
     @pytest.mark.parametrize("since", ["retried", "cancelled", "claimed", "succeeded", *OUTCOMES])
     def test_a_job_that_was_retried_by_hand_after_its_success_had_it_nevertheless(self, store: Store, since: str) -> None:
+        having(store, "transactions")
         worker, other = join(store), join(store)
         done = running(store, worker)
         assert finish(store, worker, done, Succeeded())

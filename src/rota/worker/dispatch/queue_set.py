@@ -7,7 +7,6 @@ from collections.abc import Callable, Iterable, Sequence
 from rota._utils.clock import SECOND, Micros
 from rota.rules.queues.pauses import ALL_QUEUES, is_queue_paused, paused_tasks
 from rota.stores.base import Store
-from rota.stores.base.workers import HeldQueues
 
 REFRESH_INTERVAL = 1.0
 """Maximum seconds between checks of the queue list, pauses and scheduled jobs while notifications keep yielding jobs."""
@@ -36,7 +35,7 @@ class QueueSet:
         self._now = now
         self._clock = clock
         self.serves_all = queues is None
-        self._held = store if limits and self.serves_all and isinstance(store, HeldQueues) else None
+        self._discovers_held = limits and self.serves_all
         self._excluded = frozenset(excluded)
         given = declared_queues if queues is None else queues
         self._base = tuple(dict.fromkeys(name for name in given if name not in self._excluded))
@@ -59,11 +58,10 @@ class QueueSet:
 
     def discover(self) -> bool:
         """Look for new queues, and return whether a served one has queued jobs. This writes nothing to the store."""
-        if self._held is None:
-            queued = self._store.queues()
-            held: Sequence[str] = []
+        if self._discovers_held:
+            queued, held = self._store.waiting_queues()
         else:
-            queued, held = self._held.waiting_queues()
+            queued, held = self._store.queues(), []
         names = dict.fromkeys(name for name in (*queued, *held) if name not in self._excluded)
         now = self._clock()
         self.discovery_due_at = now + REFRESH_INTERVAL

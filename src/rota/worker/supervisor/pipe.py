@@ -69,7 +69,7 @@ class SupervisorPipe:
         self._quiet = os.environ.pop(QUIET_VARIABLE, None) is not None
         seen, _, supervisor = os.environ.pop(REQUESTS_VARIABLE, "").partition(",")
         self.supervisor = supervisor or None
-        """The supervisor's name. One of an earlier release has none."""
+        """The supervisor's name."""
         self.seen = int(seen) if seen else None
         """The time of the last stored request that the worker's slot has dealt with."""
         self._set_quiet: Callable[[bool], None] = lambda _quiet: None

@@ -12,7 +12,6 @@ from rota.model import ClaimRequest, Filter, RepairProgress, State
 from rota.rules.limits import Limit
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.stores.base.admin import Repairable
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, new, put, running
 from rota.testing.contract.limits.helpers import admit, job, join_worker, mail
 from support.redis_servers import RedisServer
@@ -85,14 +84,12 @@ def ask_all(worker: str, limit: int = 5) -> ClaimRequest:
 
 def all_of_it(store: Store, now: int = NOW) -> list[RepairProgress]:
     """What is told on the way where all is put right at once."""
-    assert isinstance(store, Repairable)
     with closing(store.mend(now)) as steps:
         return list(steps)
 
 
 def some_of_it(store: Store, steps: int, now: int = NOW) -> list[RepairProgress]:
     """The same of so many steps, after which it is left off."""
-    assert isinstance(store, Repairable)
     with closing(store.mend(now)) as all_steps:
         return list(islice(all_steps, steps))
 

@@ -10,7 +10,6 @@ from redis import Redis
 from rota._utils.clock import SECOND
 from rota.model import Filter, RepairPhase, RepairProgress
 from rota.stores.base import Store
-from rota.stores.base.admin import Repairable
 from rota.stores.redis import repair
 from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued
 from stores.redis.repair.damage import DAY, all_of_it, job_key, mend, mixed, numbers, told, twin_of
@@ -49,7 +48,6 @@ def test_each_step_reports_how_far_it_is(store: Store, keys: Redis, small_steps:
 def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
-    assert isinstance(store, Repairable)
     with closing(store.mend(NOW)) as steps, closing(twin_of(server)) as other:
         next(steps)
         for at_it in (other, store):  # within a process as well
@@ -67,7 +65,6 @@ def test_a_stalled_repair_yields_to_the_one_that_took_over(
     monkeypatch.setattr(repair, "_STEPS_PER_CALL", 2)
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
-    assert isinstance(store, Repairable)
     with closing(store.mend(NOW)) as steps:
         next(steps)
         keys.hset("{rota}:damage", mapping={"mender": "another", "seen": NOW})

@@ -59,7 +59,7 @@ case when a.timer_in <= 2 * w.poll then newest[1 : {few}] end
 -- channels, and `servers` is the length of both arrays. `chance` is a random fraction. All arrays begin with the newest worker,
 -- because a newer worker's channel has a higher name.
 -- Three kinds of worker need care:
--- 1. A worker without a `poll` is of an older release, or skips tasks. It keeps its own timers. If there is such a worker
+-- 1. A worker without a `poll` skips tasks. It keeps its own timers. If there is such a worker
 -- (`mixed`), timers go to the shared channel, and all workers go on standby.
 -- 2. A worker with neither a `poll` nor a channel (`unaddressable`) listens only to the shared channel.
 -- 3. A worker with a `poll` and no channel is behind a pooler, and cannot be woken.

@@ -17,7 +17,6 @@ if earlier then
   local replaces = keeps and (uncaught or Dependencies.has_mark(id, step .. REJECTED))
   if not replaces then return done(record(false, job[STATE])) end
 end
-require_version(SIGNALS_VERSION)
 if keeps then Dependencies.delete_named(id, step .. REJECTED) end
 Links.add(id, name, 1, Links.arriving(id, value))
 job[LINKED] = true

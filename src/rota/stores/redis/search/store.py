@@ -97,10 +97,7 @@ class RedisSearch(RedisFailures):
         return reads.scan_text(self._ready(), which, text, start and compact_id(start), oldest_first, attempted)
 
     def scan_owned(self, which: Filter, owner: str, before: str | None) -> Iterator[ScanStep]:
-        """Search the text of the jobs for this owner.
-
-        There is no index of owners, because it would lack the jobs that processes of the previous release enqueue or hand over.
-        """
+        """Search the text of the jobs for this owner, because there is no index of owners."""
         member = OWNER.add(None, owner)[1:-1]  # the owner's entry in a context, without the braces of the JSON object
         # One pattern, in which each character stands only for itself.
         return self.scan_text(which, TextFilter((tuple(member),), keeps_escaped=False), before)

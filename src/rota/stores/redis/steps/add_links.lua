@@ -9,10 +9,10 @@ stretch_memory_limit()
 local job = load(id)
 if not is_current_claim(job, worker, claim) then return done(pack('lost')) end
 if not Links.has_all(id, job, known) then return done(pack('diverged')) end
-require_version(SIGNALS_VERSION)
 for _, each in ipairs(links) do
   local name, n, outcome, result = unpack(each, 1, 4)
   if not Links.has(id, name, n) then
+    note_link(name)
     Links.add(id, name, n, {nil, false, false, outcome, result})
   end
 end

@@ -15,7 +15,7 @@ if not Links.has_all(id, job, known) then return done(pack('diverged')) end
 if offset == 0 then
   local saved = Links.find(id, name, 0)
   if saved then return done(pack(saved[LINK_RESULT] == result and 'saved' or 'diverged')) end
-  require_version(WORKFLOWS_VERSION)
+  note_link(name)
   Links.add(id, name, 0, {nil, false, false, 'succeeded', result})
 else
   -- A later call adds its children only if the first call saved this step, and if these children have not been added before.

@@ -10,7 +10,7 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import AttemptRow, ExportedJob, Start, TaskRow, TransferLock
-from rota.rules.dependencies import parent_ids, uses_signals
+from rota.rules.dependencies import parent_ids
 from rota.stores.redis import records
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client
 from rota.stores.redis.dependencies import links as workflows
@@ -118,7 +118,6 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
         workflows.encode_links(exported),
         exported.ticket,
         [(records.compact_id(each.id), each.task, each.state, each.result, each.reason) for each in exported.kept],
-        uses_signals(exported),
         [(log.claim, log.attempt, log.data) for log in exported.logs],
     )
 

@@ -5,10 +5,11 @@ from __future__ import annotations
 from rota._utils.ids import new_id
 from rota.model import AdmissionResult, State
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, ids, new, put, row, state
+from rota.testing.contract.helpers import NOW, ids, needs, new, put, row, state
 from rota.testing.contract.limits.helpers import ONE, TWO, admit, job, join_worker, mail
 
 
+@needs("limits")
 class LimitClaims:
     def test_jobs_under_limits_take_slots_alone_and_others_may_wait_in_the_worker(self, store: Store) -> None:
         worker = join_worker(store)

@@ -7,8 +7,7 @@ import pytest
 from rota.model import ClaimRequest, Filter, LimitRow, State, Transition
 from rota.rules.limits import Limit
 from rota.stores.base import Store
-from rota.stores.base.workers import HeldQueues
-from rota.testing.contract.helpers import NOW, change, claim, ids, put, row, state
+from rota.testing.contract.helpers import NOW, change, claim, ids, needs, put, row, state
 from rota.testing.contract.limits.helpers import (
     HELD,
     MAIL,
@@ -24,10 +23,9 @@ from rota.testing.contract.limits.helpers import (
 from rota.testing.limit_cases import DeclaredLimits
 
 
+@needs("limits")
 class HeldJobs:
     def test_queues_with_held_jobs_are_discovered(self, store: Store) -> None:
-        if not isinstance(store, HeldQueues):
-            pytest.skip("the store does not report queues with held jobs")
         assert store.waiting_queues() == ([], [])
         worker = join_worker(store)
         limits = mail(concurrency=Limit(1, key=lambda tenant: tenant, name="tenants"))

@@ -11,7 +11,7 @@ from rota.rules.limits import Limit
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, ids, put
+from rota.testing.contract.helpers import NOW, ids, needs, put
 from rota.testing.contract.limits.helpers import admit, admit_all, completion_of, job, join_worker, mail
 from rota.testing.contract.races import concurrently
 from rota.testing.limit_cases import DeclaredLimits
@@ -19,6 +19,7 @@ from rota.testing.limit_cases import DeclaredLimits
 ROUNDS = 10
 
 
+@needs("limits")
 class LimitRaces:
     def test_claims_at_once_let_in_no_more_than_may_run(self, store: Store) -> None:
         limits = mail(concurrency=3)

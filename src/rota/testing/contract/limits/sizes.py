@@ -7,7 +7,7 @@ from rota.model import Filter
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Concurrency
 from rota.stores.base import Store
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, ids, put
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, ids, needs, put
 from rota.testing.contract.limits.helpers import (
     HELD,
     MAIL,
@@ -25,6 +25,7 @@ from rota.testing.contract.limits.helpers import (
 )
 
 
+@needs("limits")
 class LimitSizes:
     def test_a_size_that_is_set_raised_and_cleared_counts_from_the_next_claim(self, store: Store) -> None:
         worker = join_worker(store)

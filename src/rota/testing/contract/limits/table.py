@@ -14,7 +14,7 @@ from rota.rules.limits.admission import Usage, opens_at
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Rate, read_size
 from rota.stores.base import Store
-from rota.testing.contract.helpers import NOW, put, state
+from rota.testing.contract.helpers import NOW, needs, put, state
 from rota.testing.contract.limits.helpers import admit, job, join_worker, start_cooldown, succeed
 from rota.testing.limit_cases import VECTORS, DeclaredLimits, Vector, Waiting
 
@@ -82,6 +82,7 @@ class _Replay:
             assert {state(self.store, self.ids[each.id]) for each in waiting} == {State.HELD}
 
 
+@needs("limits")
 class LimitTable:
     @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
     def test_a_claim_does_what_the_table_says(self, store: Store, vector: Vector) -> None:

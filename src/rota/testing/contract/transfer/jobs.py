@@ -41,9 +41,11 @@ from rota.testing.contract.helpers import (
     change,
     claim,
     finish,
+    having,
     ids,
     job_in,
     join,
+    needs,
     new,
     put,
     queued,
@@ -100,6 +102,7 @@ def load_partitions(store: Store, *partitions: LimitState) -> int:
         assert store.unseal(INCOMING)
 
 
+@needs("transfer")
 class Transfers:
     def test_an_empty_store_dumps_nothing(self, store: Store) -> None:
         assert store.dump(None, 10) == []
@@ -135,6 +138,7 @@ class Transfers:
         assert [each.outcome for each in found.attempts] == ["again", "snoozed", "released"]
 
     def test_a_running_job_is_dumped_with_the_places_that_it_has(self, store: Store) -> None:
+        having(store, "limits")
         worker = join_worker(store)
         put(store, job(arguments={"tenant": 7}), job(), job("post"))
         limits = mail(concurrency=[Limit(5, name="all"), Limit(1, key=lambda tenant=None: tenant, name="tenants")])
@@ -311,6 +315,7 @@ class Transfers:
         assert [each.claim for each in claim(store, join(store))] == [3]
 
     def test_a_running_job_keeps_its_place_until_it_ends(self, store: Store) -> None:
+        having(store, "limits")
         lost = worker_row()
         limits = mail(concurrency=Limit(1, name="mail"))
         sent = exported(State.RUNNING, task="mail", worker=lost.id, permits=(("mail", ""),))
@@ -326,6 +331,7 @@ class Transfers:
         assert ids(admit_all(store, worker, limits)) == [waiting.id]
 
     def test_held_jobs_are_held_until_a_claim_finds_room(self, store: Store) -> None:
+        having(store, "limits")
         limits = mail(concurrency=Limit(1, name="mail"))
         jobs = [exported(State.HELD, task="mail", args="[[],{}]", held_by=("mail", ""), due=NOW - 9 + n) for n in range(3)]
         load(store, *jobs)
@@ -372,6 +378,7 @@ class Transfers:
         assert store.dump_rooms(None, 10) == [LimitState("mail", "", NOW, NOW + 6, NOW + 7)]
 
     def test_a_rate_goes_on_where_it_was(self, store: Store) -> None:
+        having(store, "limits")
         limits = mail(rate=Limit("1/m", name="mail"))
         worker = join_worker(store, now=NOW)
         put(store, job(), job())
@@ -383,6 +390,7 @@ class Transfers:
         succeed(store, worker, first)
 
     def test_a_rate_that_arrived_lets_none_in_too_early(self, store: Store) -> None:
+        having(store, "limits")
         load_partitions(store, LimitState("mail", "", NOW, NOW + MINUTE, None))
         limits = mail(rate=Limit("1/m", name="mail"))
         worker = join_worker(store)
@@ -393,6 +401,7 @@ class Transfers:
         assert ids(admit_all(store, worker, limits, now=NOW + MINUTE)) == [waiting.id]
 
     def test_a_closed_room_arrives_closed(self, store: Store) -> None:
+        having(store, "limits")
         load_partitions(store, LimitState("mail", "", None, None, NOW + MINUTE))
         limits = mail(concurrency=Limit(1, name="mail"))
         worker = join_worker(store)

@@ -14,7 +14,7 @@ from rota.model import ClaimRequest, Completion, Edit, ExportedJob, Filter, Stat
 from rota.rules.limits.sizes import read_size
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import next_result, open_channel
-from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, ids, job_in, join, new, put, queued, running
+from rota.testing.contract.helpers import LEASE, MINUTE, NOW, claim, having, ids, job_in, join, needs, new, put, queued, running
 from rota.testing.contract.limits.helpers import admit, mail
 from rota.testing.contract.races import concurrently
 
@@ -70,6 +70,7 @@ def _populated(store: Store) -> tuple[str, str]:
     return claimed.id, worker
 
 
+@needs("transfer")
 class TransferLocks:
     def test_an_unsealed_store_says_so(self, store: Store) -> None:
         assert store.sealed() is None
@@ -77,6 +78,7 @@ class TransferLocks:
 
     @pytest.mark.parametrize("what", CHANGES)
     def test_beneath_a_seal_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
+        having(store, "limits")
         id, worker = _populated(store)
         before = (dumped(store), store.counts(), store.workers(), store.pauses(), store.overrides(), store.declarations())
         store.seal(OUTGOING)
@@ -94,6 +96,7 @@ class TransferLocks:
 
     @pytest.mark.parametrize("what", CHANGES)
     def test_all_goes_on_once_a_seal_is_lifted(self, store: Store, what: str) -> None:
+        having(store, "limits")
         id, worker = _populated(store)
         store.seal(OUTGOING)
         assert store.unseal(OUTGOING) is True

@@ -64,7 +64,7 @@ end
 
 -- Link a new, unindexed job. `after` is a list of [parent, strict, output].
 function Dependencies.link_new_job(id, job, after, sequence)
-  require_version(job[HALT] and SIGNALS_VERSION or WORKFLOWS_VERSION)
+  require_version(WORKFLOWS_VERSION)
   job[SEQUENCE] = sequence
   if sequence then Dependencies.join_sequence(id, job) end
   for n, each in ipairs(after or {}) do
@@ -383,3 +383,6 @@ function Dependencies.reopen_followers()
   end
   retried_jobs = {}
 end
+
+-- Record in the required version that the store has a link of this name. The name of a wait for a signal ends in SIGNAL.
+local function note_link(name) require_version(name:sub(-#SIGNAL) == SIGNAL and SIGNALS_VERSION or WORKFLOWS_VERSION) end

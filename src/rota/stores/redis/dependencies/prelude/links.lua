@@ -17,8 +17,9 @@
 
 local Links = {}
 
--- The layout version that a store requires once it has links, shared results, or signals and halting jobs.
-local WORKFLOWS_VERSION, SHARED_RESULTS_VERSION, SIGNALS_VERSION = 3, 4, 5
+-- The layout versions that a store requires once it has had a link, and a wait for a signal. Below them, scripts skip the work
+-- for these features.
+local WORKFLOWS_VERSION, SIGNALS_VERSION = 3, 5
 
 -- The due time of a job that waits for its parents. It is exact as a Lua number.
 local NEVER = 253370764800 * 1000000
@@ -37,7 +38,7 @@ function Links.holds_place(job) return not FINAL[job[STATE]] or Links.is_halted(
 local PARENT, STRICT, OUTPUT, OUTCOME, LINK_RESULT, LINK_REASON = 1, 2, 3, 4, 5, 6
 
 -- Return when a signal or message arrived, or nil for any other link. The time is stored as digits in LINK_REASON, which a link
--- without a parent does not need. It has no field of its own, because release 0.3.0 rejects a link with more than six values.
+-- without a parent does not need.
 function Links.arrival(link)
   if link[PARENT] then return nil end
   return tonumber(link[LINK_REASON]) or nil
@@ -162,19 +163,6 @@ local function text_of(id, job, field)
   return call('HGET', texts_key(id), field) or nil
 end
 
--- Return whether results may be shared. Sharing needs the layout SHARED_RESULTS_VERSION, so this function raises the version
--- that the store requires if necessary. If a registered worker does not support that version, it changes nothing and returns
--- false.
-function Links.allow_sharing()
-  if (tonumber(call('HGET', VERSION, 'needs')) or 1) >= SHARED_RESULTS_VERSION then return true end
-  for _, version in ipairs(call('HVALS', WORKER_VERSIONS)) do
-    if tonumber(version) < SHARED_RESULTS_VERSION then return false end
-  end
-  local version = math.max(SHARED_RESULTS_VERSION, tonumber(call('HGET', VERSION, 'version')) or 1)
-  call('HSET', VERSION, 'needs', SHARED_RESULTS_VERSION, 'version', version)
-  return true
-end
-
 -- The most links that a script counts itself when their parents succeed. It leaves the others to `promote`.
 local MAX_SUCCEEDED_LINKS = 100
 
@@ -191,7 +179,7 @@ function Links.result(parent, result)
   local shared = shared_results[parent]
   if shared and shared.result == result then return shared.reference end
   local copies = call('ZCARD', Links.followers_key(parent))
-  if copies <= 2 or copies * #result <= MAX_COPIED or not Links.allow_sharing() then return result end
+  if copies <= 2 or copies * #result <= MAX_COPIED then return result end
   local digest = redis.sha1hex(result)
   call('HSET', Links.kept_key(parent), digest, result)
   shared_results[parent] = {result = result, reference = {digest}}

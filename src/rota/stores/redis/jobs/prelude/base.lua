@@ -88,9 +88,7 @@ local HALT, LISTENING, WOKEN = 36, 37, 38
 local FAIR, BATCH, LOSSES, TASK_VERSION, SPARED, CANCELLED_BY = 39, 40, 41, 42, 43, 44
 local DEBOUNCE_KEY, SUPERSEDED_BY, OUTDATED = 45, 46, 47
 
--- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim number. The causes
--- are not in the attempts' records, because release 0.2.0 rejects a longer record. That release deletes all out-of-line texts
--- with the job, so it leaves no causes behind.
+-- The field among a job's out-of-line texts that has the causes of its attempts, as a JSON object by claim number.
 local CAUSES = 'causes'
 
 -- The length in bytes up to which a text is stored in the job's array.
@@ -161,14 +159,13 @@ local function attempts_key(id) return base .. ':attempts:' .. id end
 -- A hash of a job's logs by claim number, each [claim, attempt, data].
 local function logs_key(id) return base .. ':logs:' .. id end
 
--- The set of jobs that have logs. Earlier releases delete a job without its logs, and `sweep_logs` finds such logs through this
--- set.
+-- The set of jobs that have logs. `sweep_logs` finds the logs of jobs that are gone through this set.
 local LOGGED = base .. ':logged'
 
 -- A sorted set, by due time, of those waiting items of a batch's group that have used exactly `attempts` attempts.
 local function items_key(group, attempts) return base .. ':items:' .. group .. ':' .. attempts end
 
--- A hash whose fields are the ids of the scheduled jobs with LISTENING. Release 0.5.0 neither adds nor removes these fields.
+-- A hash whose fields are the ids of the scheduled jobs with LISTENING. It lacks those that release 0.5.0 stored.
 local LISTENERS = base .. ':listeners'
 
 -- The groups of waiting jobs with a version above 1, each as its queue, task and version, joined by NUL.

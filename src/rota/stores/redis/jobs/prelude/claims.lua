@@ -23,9 +23,7 @@ end
 -- `PlainOnly.deliverable`.
 --
 -- An offer is stored as two packed values: the queues and the time. An offer with `limited` tasks has five: an empty list, the
--- time, the queues, `limited` and `deliverable`. That form suits producers of earlier releases, which read only the first
--- values of an offer. Some producers read everything except `deliverable`. Others read only the first list of queues, and
--- deliver nothing because it is empty.
+-- time, the queues, `limited` and `deliverable`.
 local function make_offer(worker, queues, skip_paused, limited, deliverable)
   if skip_paused then queues = unpaused(queues) end
   if call('HEXISTS', WORKERS, worker) == 0 then return end

@@ -14,7 +14,6 @@ function Messages.append(id, job, inbox, value, max_size, posted, envelope)
   if posted and Links.find(id, posted, 1) then return 'duplicate' end
   local last, size = unpack(call('HMGET', Links.counts_key(id), inbox .. '\0last', inbox .. '\0size'))
   if (size or 0) + #value + MESSAGE_SIZE > max_size then return 'full' end
-  require_version(SIGNALS_VERSION)
   local n = (last or 0) + 1
   local message = Links.arriving(id, value)
   -- Return a link without a parent that holds `result`. LINK_REASON stores the arrival; see `links.lua`.

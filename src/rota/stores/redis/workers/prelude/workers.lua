@@ -4,7 +4,7 @@
 -- expiry and idle status are in separate keys.
 local NAME, LEASE, STARTED, WORKER_FIELDS = 1, 7, 9, 10
 
--- The limits that each worker declares. They are kept outside its row, whose format older processes depend on.
+-- The limits that each worker declares. They are stored apart from its row.
 local WORKER_LIMITS = base .. ':worker_limits'
 
 -- The workers that record the starts of their jobs; see `record_starts.lua`.
