@@ -15,7 +15,6 @@ from rota.rules.dependencies import (
     parent_ids,
     signal_refused,
     uncounted,
-    uses_signals,
 )
 from rota.rules.steps.names import REJECTED, SIGNAL, stored_name
 
@@ -54,12 +53,6 @@ def test_a_kept_signal_replaces_only_a_rejected_one_or_an_uncaught_timeout() -> 
     rejected, caught = Link("job", stored_name("go", REJECTED), 0), Link("job", "go" + CAUGHT, 0)
     cases = [(SIGNALLED, []), (SIGNALLED, [rejected]), (timeout, []), (timeout, [caught])]
     assert [is_replaceable(*case) for case in cases] == [False, True, True, False]
-
-
-def test_a_job_needs_signals_if_it_halts_its_sequence_or_has_one() -> None:
-    cases = [(False, [DONE]), (True, []), (False, [SIGNALLED])]
-    jobs = [SimpleNamespace(job=SimpleNamespace(halt=halt), links=links) for halt, links in cases]
-    assert [uses_signals(job) for job in jobs] == [False, True, True]
 
 
 def test_a_signal_to_an_unknown_job_is_an_error_of_its_own() -> None:

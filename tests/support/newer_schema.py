@@ -39,7 +39,7 @@ def migrated(url: str, text: str) -> None:
 def shut_out(store: Store) -> None:
     """Raise the version that the store requires of its workers, as a newer Rota would."""
     built_in: Any = store
-    if store.url.startswith("redis"):
+    if hasattr(store, "_client"):
         with patch.dict(script_files(), shut_out=Path(__file__).with_name("shut_out.lua")):
             built_in._ready().run("shut_out", LATER)
     else:
