@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
-from zoneinfo import ZoneInfo
+from zoneinfo import ZoneInfo, available_timezones
 
 import pytest
 
@@ -141,12 +141,26 @@ def test_an_ambiguous_zone_is_refused_with_the_cause(zone: Any, cause: str) -> N
         "2030-01-31 9:00 UTC+1",
         "2030-01-31 5pm Asia/Tokyo",
         "2030-01-31T09:00[Europe/Berlin]",
+        "2030-01-31T08:00Z[Europe/Berlin]",
+        "2030-01-31 00:00:00 -0800 PST",
         "20300131T080000Z",
         "2030-01-31T08:00:00.000000000Z",
     ],
 )
 def test_times(text: str) -> None:
     assert parse_time(text) == datetime(2030, 1, 31, 8, tzinfo=UTC)
+
+
+@pytest.mark.slow
+def test_every_zone_follows_every_spelling_of_a_time() -> None:
+    for name in available_timezones() - {"localtime"}:
+        moment = datetime(2030, 1, 31, 21, tzinfo=ZoneInfo(name))
+        texts = [f"{moment.isoformat()}[{name}]"]
+        if "/" in name:
+            texts += [f"2030-01-31 {clock} {name}" for clock in ("21:00", "21:00:00", "21", "2100", "9pm", "9:00 PM")]
+            texts += [f"20300131T2100[{name}]"]
+            assert parse_time(f"2030-01-31 {name}") == moment.replace(hour=0)
+        assert {parse_time(text) for text in texts} == {moment}
 
 
 @pytest.mark.parametrize(
@@ -159,6 +173,8 @@ def test_times(text: str) -> None:
         ("2030-01-31+01:00", "not a timestamp"),
         ("1801011200000", "not a timestamp"),
         ("2030-01-31T09:00+01:00[Asia/Tokyo]", "does not go with it"),
+        ("2030-01-31 09:00-11:00 UTC", "does not go with it"),
+        ("2030-01-31 09:00-11:00 PST", "does not go with it"),
         ("2030-07-31 09:00 EST", "ends in 'EST'"),
         ("2030-03-31 02:30 Europe/Berlin", "clocks change"),
         ("2030-10-27 02:30 Europe/Berlin", "clocks change"),

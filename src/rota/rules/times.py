@@ -23,9 +23,10 @@ T = TypeVar("T")
 
 _TIME = (  # compiled on first use
     r"(?ai)(?P<date>\d{4}-?(?:\d\d-?\d\d|W\d\d-?\d))"
-    r"(?:(?:[T_:/@-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)(?:\s*(?P<half>[ap]m))?"
-    r"\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}(?:\d\d)?))?)?"
+    r"(?:(?:[T_:/@-]|,?\s+)(?P<time>\d\d?(?::\d\d(?::\d\d(?:[.,]\d+)?)?)?|\d{4}|\d{6}(?:[.,]\d+)?)"
+    r"(?:\s*(?P<half>[ap]m)\b)?\s*(?:(?:UTC|GMT)?(?P<offset>[+-]\d\d?(?::\d\d(?::\d\d)?)?|[+-]\d{4}(?:\d\d)?))?)?"
     r"\s*\[?(?P<zone>[a-z][\w/+-]*)?\]?"
+    r"(?:(?<=\dZ)\[[\w/+-]+\])?"  # in RFC 9557's `08:00Z[Europe/Berlin]`, the zone does not change the moment
 )
 _EXAMPLE = "write 2030-01-31T09:00+01:00 or 2030-01-31 09:00 Europe/Berlin"
 
@@ -75,8 +76,14 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
     except ValueError as error:
         raise ConfigError(f"{brief(text)} is not a timestamp ({error}): {_EXAMPLE}") from None
     if moment.tzinfo is not None:
-        name = found["zone"] or ""
-        if name.lower() in ("am", "pm") or ("/" in name and _offset_in(name, moment) != moment.utcoffset()):
+        if (name := found["zone"]) is None:
+            return moment
+        if _is_full_name(name) or _loads(name):
+            agrees = _offset_in(name, moment) == moment.utcoffset()
+        else:  # an abbreviation cannot be checked, so it must not follow what may be a range, as in `09:00-11:00 PST`
+            may_be_range = found.end("time") == found.start("offset") and offset.startswith("-")
+            agrees = not may_be_range and name.lower() not in ("am", "pm")
+        if not agrees:
             raise ConfigError(f"{brief(text)} has {name!r} after an offset that does not go with it: {_EXAMPLE}")
         return moment
     if found["zone"]:
@@ -150,6 +157,10 @@ def _loads(name: str) -> bool:
     return True
 
 
+def _is_full_name(name: str) -> bool:
+    return "/" in name or name.upper() in ("UTC", "GMT", "Z")
+
+
 def _offset_in(zone: str, moment: datetime) -> timedelta | None:
     try:
         return moment.astimezone(load_zone(zone_name(zone))).utcoffset()
@@ -162,7 +173,7 @@ def _padded(clock: str) -> str:
 
 
 def _in_zone(moment: datetime, name: str, text: str) -> datetime:
-    if "/" not in name and name.upper() not in ("UTC", "GMT", "Z"):  # in summer, people who write EST or CET mean either
+    if not _is_full_name(name):  # in summer, people who write EST or CET mean either
         raise ConfigError(f"{brief(text)} ends in {name!r}, which is not an offset or a time zone's full name: {_EXAMPLE}")
     local = moment.replace(tzinfo=load_zone(zone_name(name)) if "/" in name else UTC)
     if local.utcoffset() != local.replace(fold=1).utcoffset():
