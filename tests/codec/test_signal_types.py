@@ -124,7 +124,7 @@ def test_a_check_agrees_with_the_decoder(kind: Any) -> None:
         except ArgumentsError:
             assert kind not in EXACT or described.mismatch(value), value
         else:
-            assert described.mismatch(value) is None, value
+            assert described.mismatch(value, is_strict=False) is None, value
 
 
 def test_a_description_outlines_the_json_and_locates_a_mismatch() -> None:

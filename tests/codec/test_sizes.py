@@ -198,7 +198,7 @@ def test_a_saved_error_has_the_body_of_a_response_only_if_that_is_small(monkeypa
 
 
 def test_the_long_name_and_outline_of_a_type_are_cut(monkeypatch):
-    monkeypatch.setattr("rota.codec.signal_types._MAX_NAME", 10)
+    monkeypatch.setattr("rota.codec.signal_types.MAX_NAME", 10)
     monkeypatch.setattr("rota.codec.signal_types._MAX_OUTLINE", 20)
     kind = make_dataclass("Approval" * 3, [(f"field{number}", int) for number in range(5)])
     name, outline = str(msgspec.json.decode(signal_types.describe_type(kind), type=SignalType)).split(" as ")

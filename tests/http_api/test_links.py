@@ -2,13 +2,14 @@
 
 import time
 from contextlib import suppress
+from dataclasses import make_dataclass
 from uuid import UUID
 
 import pytest
 from starlette.testclient import TestClient
 
 from rota import ConfigError, WaitTimeout, current_job
-from rota.http import Api, Links, signed
+from rota.http import Api, Grant, Links, signed
 from rota.http.problems import HttpError
 from rota.testing.contract.helpers import new
 
@@ -114,6 +115,18 @@ def test_a_signal_after_the_timeout_is_reported_as_late(memory, client, reader):
         assert "The time was over" in client.post(link, headers={"Accept": "text/html"}).text
     else:
         assert client.post(link).json().items() >= {"sent": False, "late": True}.items()
+
+
+def test_only_a_link_ignores_the_fields_and_parameters_that_a_provider_adds(memory, client):
+    @memory.task
+    def pay() -> None:
+        current_job().receive("paid", make_dataclass("Payment", [("cents", int)]))
+
+    job, body = pay.enqueue(), {"cents": 1, "livemode": True}
+    memory.drain()
+    with_token = TestClient(Api(memory, authorize=lambda request: Grant("ada")))
+    assert "has no field 'livemode'" in with_token.post(f"/v1/jobs/{job.id}/signals/paid", json=body).json()["detail"]
+    assert client.post(f"{Links(NEW).signal(job, 'paid')}&delivery=1", json=body).json()["sent"]
 
 
 def test_a_signature_is_kept_out_of_the_access_log():

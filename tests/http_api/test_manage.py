@@ -5,6 +5,7 @@ from starlette.testclient import TestClient
 
 from rota import Rota, current_job
 from rota.http import Api, Grant
+from rota.http.routes import ROUTES
 from support.app_helpers import claimed
 
 
@@ -37,6 +38,23 @@ def test_jobs_are_listed_in_pages_without_secrets(app):
 def test_a_bad_query_names_its_parameter(app, query):
     response = client_of(app).get(f"/v1/jobs?{query}")
     assert (response.status_code, response.json()["parameter"]) == (422, query.partition("=")[0])
+
+
+@pytest.mark.parametrize("path", [path for method, path, _ in ROUTES if method != "GET"])
+def test_a_change_refuses_an_unknown_query_parameter(memory, path):
+    job = memory.task(name="mail")(lambda: None).enqueue()
+    response = client_of(memory).post(path.replace(":path", "").format(id=job.id, name="mail") + "?dry_run=true", json={})
+    assert (response.status_code, response.json()["parameter"]) == (422, "dry_run")
+    assert [each.status for each in memory.jobs()] == ["queued"]
+
+
+def test_a_change_takes_no_undeclared_body_but_an_empty_one_and_the_token_that_authorize_reads(memory):
+    client = TestClient(Api(memory, authorize=lambda request: Grant(request.query_params.get("token"))))
+    url = f"/v1/jobs/{memory.send('mail').id}"
+    assert client.post(f"{url}/cancel?token=ada", json={}).status_code == 200
+    assert client.post(f"{url}/retry?token=ada", json={"fresh": True}).json()["parameter"] == "body"
+    assert client.post(f"{url}/retry?token=ada&fresh=true&fresh=false").json()["parameter"] == "fresh"
+    assert client.post(f"{url}/retry?token=ada").status_code == 200
 
 
 def test_cancel_and_retry_are_audited_and_refused_as_by_the_commands(app):

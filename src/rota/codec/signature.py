@@ -7,13 +7,14 @@ import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from inspect import Parameter
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import msgspec
 from msgspec import UNSET, Raw
 from msgspec.json import Decoder
 from msgspec.structs import asdict, astuple
 
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.converters.arrays import arrays_as_lists
 from rota.codec.converters.base import ANY, Native, to_raw
 from rota.codec.converters.converter import Converter
@@ -35,6 +36,11 @@ from rota.codec.schema import (
     signature_of,
 )
 from rota.errors import ArgumentsError, ConfigError
+
+if TYPE_CHECKING:
+    from rota.codec import shapes
+else:
+    shapes = LazyModule("rota.codec.shapes")
 
 log = logging.getLogger("rota")
 
@@ -59,7 +65,7 @@ class Signature:
     ((), {'order_id': 42, 'lang': 'de'})
     """
 
-    __slots__ = ("_function", "_keep_result", "_name", "_result", "_result_impossible", "_schema")
+    __slots__ = ("_field_checks", "_function", "_keep_result", "_name", "_result", "_result_impossible", "_schema")
 
     def __init__(self, function: Callable[..., Any], keep_result: bool = False) -> None:
         self._function = function
@@ -68,6 +74,7 @@ class Signature:
         self._schema: ArgumentSchema | None = None
         self._result: Converter | None = None
         self._result_impossible = False
+        self._field_checks: dict[str, Callable[[bytes, str], None]] = {}
 
     def check(self) -> None:
         """Resolve the annotations now. Raises `ConfigError`, naming the parameter, if one is not serializable."""
@@ -133,9 +140,28 @@ class Signature:
         schema = self._schema or self._resolve()
         return self._convert_each(schema, self._bind(schema, tuple(args), kwargs), _dump, _UNPACK)
 
-    def validate(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
-        """Decode a payload from outside the program, which must fit the parameters even where `decode` is lenient."""
-        return self.decode(text)
+    def validate(self, text: str, stored: str = "{}") -> tuple[tuple[Any, ...], dict[str, Any]]:
+        """Decode a payload that a person or an HTTP client has written. Unlike `decode`, also raise for an unknown field.
+
+        An argument that is the same in the `stored` payload may have unknown fields, because a deploy may have removed them.
+        """
+        call, schema = self.decode(text), self._schema or self._resolve()
+        if text.count("{") == 1 and not self._varkw(schema):  # it has no object that could have a field
+            return call
+        args, kwargs = split_payload(text, lambda slot: None)
+        old_args, old_kwargs = split_payload(stored, lambda slot: None)
+        args = [None if old_args[index : index + 1] == [raw] else raw for index, raw in enumerate(args)]
+        kwargs = {name: None if old_kwargs.get(name) == raw else raw for name, raw in kwargs.items()}
+        for name, value in self._bind(schema, tuple(args), kwargs).items():
+            self.check_fields(name, encode_json(value))
+        return call
+
+    def check_fields(self, name: str, text: bytes) -> None:
+        """Raise `ArgumentsError` if the JSON of one parameter has a field that its class would drop."""
+        if name not in self._field_checks:
+            schema = self._schema or self._resolve()
+            self._field_checks[name] = shapes.field_check(schema.converters.get(name) or Native(schema.types[name]))
+        self._field_checks[name](text, f"{self._name}: {name}")
 
     def check_job(self, text: str, context: str | None) -> str | None:
         """Raise unless the function can run this payload of a job. Return a warning if its meaning may have changed."""

@@ -13,7 +13,8 @@ from msgspec import Struct
 from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.row_fields import Field
 from rota.codec.cells.values import CellType, Spelling
-from rota.codec.signal_types import SCALARS, Shape, SignalType
+from rota.codec.shapes import SCALARS, Shape
+from rota.codec.signal_types import SignalType
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError
 

@@ -120,7 +120,7 @@ class JsonSignature(Signature):
             self._parameters.bind(*args, **kwargs)
         return args, kwargs
 
-    def validate(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
+    def validate(self, text: str, stored: str = "{}") -> tuple[tuple[Any, ...], dict[str, Any]]:
         self.by_name(text)
         return decode_call(text)
 

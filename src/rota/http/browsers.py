@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterable
 from urllib.parse import urlsplit
 
 from starlette.requests import Request
+from starlette.types import Scope
 
 from rota.errors import ConfigError
 from rota.http.problems import HttpError
@@ -44,9 +45,9 @@ def check_origin(request: Request, origins: Collection[str]) -> None:
     raise HttpError(403, "the request comes from a page of another origin: name it in origins, or with --origin")
 
 
-def without_cookies(request: Request) -> Request:
-    """Return the request without its cookies, and without all that middleware has stored: that may come from them."""
+def without_cookies(request: Request) -> Scope:
+    """Return the request's scope without its cookies, and without all that middleware has stored: that may come from them."""
     scope = {name: value for name, value in request.scope.items() if name in _KEPT}
     scope["headers"] = [(name, value) for name, value in request.headers.raw if name != b"cookie"]
     scope |= {"session": {}, "wsgi_environ": {}, "state": {}, "user": None, "auth": None}
-    return Request(scope, request.receive)
+    return scope

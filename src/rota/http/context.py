@@ -6,9 +6,11 @@ import json
 import logging
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 from typing import Any, TypeVar
 
 import msgspec
+from starlette.datastructures import QueryParams
 from starlette.requests import Request
 from starlette.responses import Response
 
@@ -33,11 +35,33 @@ SOURCE = "HTTP API"
 _SHOWN_BY_LINKS = ("id", "status", "attempt", "progress", "result", "created_at", "started_at", "finished_at")
 
 
+class _Query(QueryParams):
+    """Remembers which parameters were looked up, so that a token which `authorize` has read is not refused as unknown."""
+
+    def __init__(self, text: bytes) -> None:
+        super().__init__(text)
+        self.read: set[str] = set()
+
+    def __getitem__(self, key: str) -> str:
+        self.read.add(key)
+        return super().__getitem__(key)
+
+    def getlist(self, key: Any) -> list[str]:
+        self.read.add(key)
+        return super().getlist(key)
+
+
+class ApiRequest(Request):
+    @cached_property
+    def query_params(self) -> _Query:  # pyright: ignore[reportIncompatibleMethodOverride]
+        return _Query(self.scope["query_string"])
+
+
 @dataclass(frozen=True)
 class Context:
     app: Rota
     redactor: Redactor
-    request: Request
+    request: ApiRequest
     grant: Grant
     poller: Poller
     link: SignedLink | None = None
@@ -57,11 +81,24 @@ class Context:
                 403, f"you are granted only {'your own jobs' if self.grant.own else 'some tasks'}, so you may not {what}"
             )
 
+    async def refuse_undeclared(self, operation: Mapping[str, Any]) -> None:
+        """Raise for a query parameter or a body that the route's OpenAPI operation does not declare."""
+        declared = [each["name"] for each in operation["parameters"] if each["in"] == "query"]
+        for name in self.request.query_params:
+            if name not in declared and name not in self.request.query_params.read:
+                known = ", ".join(declared) or "none"
+                raise HttpError(422, f"the query parameter {name!r} is unknown: this route takes {known}", parameter=name)
+        if "requestBody" not in operation and b"".join((await self.body()).split()) not in (b"", b"{}", b"null"):
+            advice = f"pass {', '.join(declared)} in the query" if declared else "remove it"
+            raise HttpError(422, f"this route takes no body: {advice}", parameter="body")
+
     def query(self, kind: type[S]) -> S:
         """Return the query's parameters. Only one whose default is a list can be repeated."""
         lists = {field.name for field in msgspec.structs.fields(kind) if field.default_factory is list}
         given, values = self.request.query_params, {}
         for name in given:
+            if name in given.read and name not in kind.__struct_fields__:
+                continue
             try:
                 if name not in lists and len(given.getlist(name)) > 1:
                     raise msgspec.ValidationError("it is repeated")

@@ -73,7 +73,7 @@ def _own_jobs(context: Context, query: ListQuery) -> Response:
     """`next` is always one of the caller's jobs, because the ids of others would show their volume."""
     grant, app = context.grant, context.app
     key = scoped_name(grant, query.key) if query.key and grant.scopes("key") else query.key
-    search = Search(query.status, query.queue, query.task, key, owner=owner_name(grant))
+    search = Search(tuple(query.status), query.queue, query.task, key, owner=owner_name(grant))
     rows: list[JobRow] = []
     before = query.before
     while len(rows) <= query.limit:  # one more shows that another page follows

@@ -162,3 +162,10 @@ OPERATIONS: list[tuple[str, str, Action, Operation]] = [
     ("get", "/v1/health", "monitor", _HEALTH),
 ]
 """The routes that are the same for every app, with the action that each needs."""
+
+CHANGES: dict[str, Operation] = {
+    "/v1/tasks/{name}/jobs": enqueue("", "", ANY, ANY),
+    "/v1/tasks/{name}/messages": post_to_key("", "", ANY),
+    **{path: operation for method, path, _, operation in OPERATIONS if method == "post"},
+}
+"""The operation of each route that changes something, by path. Its request may have only what the operation declares."""

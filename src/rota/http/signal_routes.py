@@ -50,7 +50,8 @@ def _post(context: Context, id: str, name: str, message_id: str | None, body: by
 
 def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Response:
     app, (text, value) = context.app, _read(kind, body)
-    refuse_mismatch(check := check_signal(app.store, id, name, text))
+    # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
+    refuse_mismatch(check := check_signal(app.store, id, name, text, is_strict=context.link is None))
     try:
         sent = app.signal(id, name, value)
     except MoveRefused:

@@ -30,6 +30,8 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
     """`options` are those of `using`. The command's other options are read from the context."""
     path, wait, as_json, run = (ctx.params[each] for each in ("source", "wait", "as_json", "resume"))
     task = _task(app, name, wait)
+    for key in filter(task.signature.has_parameter, constants):
+        task.signature.check_fields(key, encode_json(constants[key]))
     constants = {
         key: task.signature.decode_argument(key, encode_json(value)) if task.signature.has_parameter(key) else value
         for key, value in constants.items()

@@ -202,7 +202,7 @@ def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], opti
         if not known and not job.existed:
             _warn_unknown_task(app, name)
         return job
-    typed, by_name = task.signature.decode(encode_untyped(tuple(args), kwargs, app.max_payload))
+    typed, by_name = task.signature.validate(encode_untyped(tuple(args), kwargs, app.max_payload))
     return task.using(**options).enqueue(*typed, **by_name)
 
 

@@ -27,6 +27,7 @@ from rota.codec.converters.base import Native
 from rota.codec.converters.build import converter_for
 from rota.codec.converters.converter import Converter
 from rota.codec.registry import REGISTERED
+from rota.codec.shapes import field_check
 from rota.codec.signature import Signature
 from rota.codec.subclasses import as_builtin
 from rota.codec.typed_json import RefusedJson, check_typed
@@ -427,11 +428,14 @@ def _registered(kind: Any) -> Read:
 
 def _loader(kind: Any) -> Callable[[bytes | Raw], Any]:
     converter = converter_for(kind, "the parameter", optional=True) or Native(kind)
+    check_fields = field_check(converter)
 
     def load(raw: bytes | Raw) -> Any:
         try:
-            return converter.load(Raw(raw), "value")
+            value = converter.load(Raw(raw), "value")
+            check_fields(raw, "value")
         except ArgumentsError as error:
             raise ValueError(f"does not fit {name_of(kind)}: {error}") from None
+        return value
 
     return load

@@ -28,7 +28,7 @@ class Native(Converter):
 
     def __init__(self, kind: Any, advice: str = "pass a value of the annotated type") -> None:
         self._decoder: Decoder[Any] = Decoder(kind, dec_hook=decode_hook)
-        self._kind = kind
+        self.kind = kind
         self._annotated = kind is not Any
         self._advice = advice
 
@@ -39,7 +39,7 @@ class Native(Converter):
         except ArgumentsError:
             check_finite(value, path)
             if is_stored_as_text(value) and not self._is_annotated_with(type(as_builtin(value))):
-                problem = f"{brief(value)} is {describe_type(value)}, but the annotation is {name_of(self._kind)}"
+                problem = f"{brief(value)} is {describe_type(value)}, but the annotation is {name_of(self.kind)}"
                 raise ArgumentsError(f"{path}: {problem}; {self._advice}") from None
             raise
         if loss := find_loss(value, decoded, path, annotated=self._annotated):
@@ -54,10 +54,10 @@ class Native(Converter):
             raise ArgumentsError(f"{mismatch}; {self._advice}") from user_cause(error)
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return schemas.native(self._kind)
+        return schemas.native(self.kind)
 
     def _is_annotated_with(self, cls: type) -> bool:
-        return any(unwrap(each) is cls for each in members_of(self._kind))
+        return any(unwrap(each) is cls for each in members_of(self.kind))
 
 
 class Choice(Converter):
@@ -116,14 +116,14 @@ class Registered(Converter):
     """A class that was passed to `register_type`."""
 
     def __init__(self, cls: type, registration: Registration) -> None:
-        self._cls = cls
+        self.cls = cls
         self._registration = registration
 
     def dump(self, value: Any, path: str) -> Raw:
-        check_instance(value, self._cls, path)
+        check_instance(value, self.cls, path)
         raw = self._encode(value, path)
         decoded = self.load(raw, path)
-        with user_code(path, f"comparing {self._cls.__qualname__} values"):
+        with user_code(path, f"comparing {self.cls.__qualname__} values"):
             equal = None if value.__class__.__eq__ is object.__eq__ else value == decoded
         if not isinstance(equal, bool):
             # Without `__eq__`, or with an elementwise one, only the JSON can be compared, unless it differs each time.
@@ -131,21 +131,21 @@ class Registered(Converter):
         if not equal:
             raise ArgumentsError(
                 f"{path} is {brief(value)} and would come back as {brief(decoded)}: "
-                f"the functions registered for {self._cls.__qualname__} must restore an equal value"
+                f"the functions registered for {self.cls.__qualname__} must restore an equal value"
             )
         return raw
 
     def load(self, raw: Raw, path: str) -> Any:
         plain = ANY.load(raw, path)
-        source = f"the decode function of {self._cls.__qualname__}"
+        source = f"the decode function of {self.cls.__qualname__}"
         with user_code(path, source):
             value = self._registration.decode(plain)
-        if not isinstance(value, self._cls):
+        if not isinstance(value, self.cls):
             raise ArgumentsError(f"{path}: {source} returned {describe_type(value)}; return an instance of the class")
         return value
 
     def _encode(self, value: object, path: str) -> Raw:
-        source = f"the encode function of {self._cls.__qualname__}"
+        source = f"the encode function of {self.cls.__qualname__}"
         with user_code(path, source):
             plain = self._registration.encode(value)
         raw = to_raw(plain, f"{path}: the result of {source}")
@@ -157,26 +157,26 @@ class Subclass(Converter):
     """A subclass of a built-in type, or a numpy scalar type: stored as the built-in value, and constructed from it."""
 
     def __init__(self, cls: type, base: Converter) -> None:
-        self._cls = cls
-        self._base = base
+        self.cls = cls
+        self.base = base
 
     def dump(self, value: Any, path: str) -> Raw:
-        check_instance(value, self._cls, path)
-        raw = to_raw(self._base.dump(as_builtin(value), path), path)
+        check_instance(value, self.cls, path)
+        raw = to_raw(self.base.dump(as_builtin(value), path), path)
         decoded = self.load(raw, path)
         if loss := find_loss(value, decoded, path):
             raise roundtrip_error(loss)
         if getattr(value, "__dict__", None) != getattr(decoded, "__dict__", None):
-            raise ArgumentsError(f"{path} has attributes that would be lost: pass {self._cls.__qualname__} to register_type")
+            raise ArgumentsError(f"{path} has attributes that would be lost: pass {self.cls.__qualname__} to register_type")
         return raw
 
     def load(self, raw: Raw, path: str) -> Any:
-        plain = self._base.load(raw, path)
-        with user_code(path, f"{self._cls.__qualname__}({brief(plain)})"):
-            return self._cls(plain)
+        plain = self.base.load(raw, path)
+        with user_code(path, f"{self.cls.__qualname__}({brief(plain)})"):
+            return self.cls(plain)
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return self._base.json_schema(schemas)
+        return self.base.json_schema(schemas)
 
 
 ANY = Native(Any)

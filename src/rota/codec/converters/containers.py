@@ -34,28 +34,28 @@ class Array(Converter):
     def __init__(self, accepts: type, build: Callable[[list[Any]], Any], item: Converter, whole: Native | None) -> None:
         self._accepts = accepts
         self._build = build
-        self._item = item
-        self._whole = whole
+        self.item = item
+        self.whole = whole
 
     def dump(self, value: Any, path: str) -> Any:
         fits = isinstance(value, self._accepts) or (isinstance(value, tuple) and self._build is list)
         if not fits or isinstance(value, str | bytes):
             raise wrong_type(value, self._accepts.__name__, path)
         items = read_items(value, path)
-        if self._whole is not None:
-            return self._whole.dump(items, path)
-        return [self._item.dump(item, f"{path}[{index}]") for index, item in enumerate(items)]
+        if self.whole is not None:
+            return self.whole.dump(items, path)
+        return [self.item.dump(item, f"{path}[{index}]") for index, item in enumerate(items)]
 
     def load(self, raw: Raw, path: str) -> Any:
-        if self._whole is not None:
-            items = self._whole.load(raw, path)
+        if self.whole is not None:
+            items = self.whole.load(raw, path)
         else:
-            items = [self._item.load(item, f"{path}[{index}]") for index, item in enumerate(RAW_ARRAY.load(raw, path))]
+            items = [self.item.load(item, f"{path}[{index}]") for index, item in enumerate(RAW_ARRAY.load(raw, path))]
         with user_code(path, "building the collection"):
             return self._build(items)
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return {"type": "array", "items": self._item.json_schema(schemas)}
+        return {"type": "array", "items": self.item.json_schema(schemas)}
 
 
 def read_items(value: Iterable[Any], path: str) -> list[Any]:
@@ -71,31 +71,31 @@ class Tuple(Converter):
     """A tuple or a named tuple. Its last `optional` items have defaults, or the one at `repeated` occurs 0 to n times."""
 
     def __init__(self, cls: type, items: Sequence[Converter], optional: int = 0, repeated: int | None = None) -> None:
-        self._repeated = repeated
-        self._cls = cls
-        self._items = items
-        self._optional = optional
+        self.repeated = repeated
+        self.cls = cls
+        self.items = items
+        self.optional = optional
 
     def dump(self, value: Any, path: str) -> list[Any]:
-        check_instance(value, self._cls, path)
+        check_instance(value, self.cls, path)
         return [converter.dump(item, at) for converter, item, at in self._pair(value, path)]
 
     def load(self, raw: Raw, path: str) -> Any:
         items = [converter.load(item, at) for converter, item, at in self._pair(RAW_ARRAY.load(raw, path), path)]
-        return tuple(items) if self._cls is tuple else self._cls(*items)
+        return tuple(items) if self.cls is tuple else self.cls(*items)
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        items = [item.json_schema(schemas) for item in self._items]
-        if self._repeated is not None:
+        items = [item.json_schema(schemas) for item in self.items]
+        if self.repeated is not None:
             return {"type": "array", "items": {"anyOf": items}, "minItems": len(items) - 1}
-        lengths = {"minItems": len(items) - self._optional, "maxItems": len(items)}
+        lengths = {"minItems": len(items) - self.optional, "maxItems": len(items)}
         return {"type": "array", "prefixItems": items, "items": {}} | lengths
 
     def _pair(self, items: Sequence[Any], path: str) -> list[tuple[Converter, Any, str]]:
-        converters = list(self._items)
-        if (at := self._repeated) is not None:
+        converters = list(self.items)
+        if (at := self.repeated) is not None:
             converters[at : at + 1] = [converters[at]] * (len(items) - len(converters) + 1)
-        if not len(converters) - self._optional <= len(items) <= len(converters):
+        if not len(converters) - self.optional <= len(items) <= len(converters):
             raise ArgumentsError(f"{path}: expected {len(converters)} items, got {len(items)}")
         return [(converters[index], item, f"{path}[{index}]") for index, item in enumerate(items)]
 
@@ -107,23 +107,23 @@ class Map(Converter):
         self._build = build
         self._key = key
         self._keys = keys
-        self._item = item
+        self.item = item
 
     def dump(self, value: Any, path: str) -> dict[Any, Any]:
         check_instance(value, Mapping, path)
         if self._keys is not None:
             self._keys.dump(dict.fromkeys(value, _NULL), path)
-        dumped = {self._dump_key(key, path): self._item.dump(item, f"{path}[{brief(key)}]") for key, item in value.items()}
+        dumped = {self._dump_key(key, path): self.item.dump(item, f"{path}[{brief(key)}]") for key, item in value.items()}
         if len(dumped) != len(value):
             raise ArgumentsError(f"{path} has different keys with the same JSON form: pass a list of pairs instead")
         return dumped
 
     def load(self, raw: Raw, path: str) -> Any:
         entries = (self._keys or RAW_OBJECT).load(raw, path).items()
-        return self._build({self._load_key(key, path): self._item.load(item, f"{path}[{brief(key)}]") for key, item in entries})
+        return self._build({self._load_key(key, path): self.item.load(item, f"{path}[{brief(key)}]") for key, item in entries})
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return {"type": "object", "additionalProperties": self._item.json_schema(schemas)}
+        return {"type": "object", "additionalProperties": self.item.json_schema(schemas)}
 
     def _dump_key(self, key: object, path: str) -> object:
         if self._keys is not None:
@@ -143,16 +143,16 @@ class WholeMap(Converter):
 
     def __init__(self, build: Callable[[dict[Any, Any]], Any], whole: Native) -> None:
         self._build = build
-        self._whole = whole
+        self.whole = whole
 
     def dump(self, value: Any, path: str) -> Raw:
-        return self._whole.dump(dict(value.items()) if isinstance(value, Mapping) else value, path)
+        return self.whole.dump(dict(value.items()) if isinstance(value, Mapping) else value, path)
 
     def load(self, raw: Raw, path: str) -> Any:
-        return self._build(self._whole.load(raw, path))
+        return self._build(self.whole.load(raw, path))
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        return self._whole.json_schema(schemas)
+        return self.whole.json_schema(schemas)
 
 
 class Field(NamedTuple):
@@ -171,22 +171,22 @@ class Record(Converter):
     """A dataclass, attrs class, `msgspec.Struct` or `TypedDict`. Unknown keys are ignored on load, as msgspec does."""
 
     def __init__(self, cls: type, fields: Sequence[Field]) -> None:
-        self._cls = cls
-        self._fields = fields
+        self.cls = cls
+        self.fields = fields
         self._is_dict = issubclass(cls, dict)
 
     def dump(self, value: Any, path: str) -> dict[str, Any]:
         if self._is_dict:
             check_instance(value, dict, path)
-            if unknown := value.keys() - {field.name for field in self._fields}:
-                raise ArgumentsError(f"{path} has the key {brief(unknown.pop())}, which {self._cls.__name__} lacks: remove it")
+            if unknown := value.keys() - {field.name for field in self.fields}:
+                raise ArgumentsError(f"{path} has the key {brief(unknown.pop())}, which {self.cls.__name__} lacks: remove it")
             given = dict(value)
         else:
-            check_exact_class(value, self._cls, path)
-            given = {field.name: item for field in self._fields if (item := getattr(value, field.name, UNSET)) is not UNSET}
+            check_exact_class(value, self.cls, path)
+            given = {field.name: item for field in self.fields if (item := getattr(value, field.name, UNSET)) is not UNSET}
         dumped = {
             field.key: field.converter.dump(given[field.name], f"{path}.{field.name}")
-            for field in self._fields
+            for field in self.fields
             if field.name in given
         }
         rebuilt = self._build(given, path)  # the constructor may reject or change values
@@ -195,33 +195,33 @@ class Record(Converter):
                 other = getattr(rebuilt, name, None)
                 if other is not item and (loss := find_loss(item, other, f"{path}.{name}")):
                     raise roundtrip_error(loss)
-        orm_rows.warn_if_row_class(self._cls, path)
+        orm_rows.warn_if_row_class(self.cls, path)
         return dumped
 
     def load(self, raw: Raw, path: str) -> Any:
         found = RAW_OBJECT.load(raw, path)
         values = {
             field.name: field.converter.load(found[field.key], f"{path}.{field.name}")
-            for field in self._fields
+            for field in self.fields
             if field.key in found
         }
         return self._build(values, path)
 
     def json_schema(self, schemas: Schemas) -> Schema:
         return {
-            "title": self._cls.__name__,
+            "title": self.cls.__name__,
             "type": "object",
-            "properties": {field.key: field.converter.json_schema(schemas) for field in self._fields},
-            "required": [field.key for field in self._fields if field.required],
-        }
+            "properties": {field.key: field.converter.json_schema(schemas) for field in self.fields},
+            "required": [field.key for field in self.fields if field.required],
+        } | ({} if schemas.is_output else {"additionalProperties": False})
 
     def _build(self, values: dict[str, Any], path: str) -> Any:
-        for field in self._fields:
+        for field in self.fields:
             if field.required and field.name not in values:
                 raise ArgumentsError(f"{path}: object missing required field `{field.key}`; pass a value of the annotated type")
-        present = [field for field in self._fields if field.name in values]
-        with user_code(path, f"{self._cls.__qualname__}(…)"):
-            record = self._cls(**{field.argument: values[field.name] for field in present if field.argument is not None})
+        present = [field for field in self.fields if field.name in values]
+        with user_code(path, f"{self.cls.__qualname__}(…)"):
+            record = self.cls(**{field.argument: values[field.name] for field in present if field.argument is not None})
             for field in present:
                 if field.argument is None:
                     object.__setattr__(record, field.name, values[field.name])

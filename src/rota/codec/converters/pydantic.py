@@ -48,8 +48,8 @@ class Pydantic(Converter):
 
         self._cls = cls
         self._invalid = ValidationError
-        self._adapter: TypeAdapter[Any] = TypeAdapter(cls)
-        by_name = "by_name" in inspect.signature(self._adapter.validate_json).parameters  # since Pydantic 2.11
+        self.adapter: TypeAdapter[Any] = TypeAdapter(cls)
+        by_name = "by_name" in inspect.signature(self.adapter.validate_json).parameters  # since Pydantic 2.11
         self._options: dict[str, Any] = {"by_name": True} if by_name else {}
 
     def dump(self, value: Any, path: str) -> Raw:
@@ -91,15 +91,22 @@ class Pydantic(Converter):
             def handle_invalid_for_json_schema(self, schema: Any, error_info: str) -> Schema:
                 return {}
 
+            def model_schema(self, schema: Any) -> Schema:
+                """Mark a model that may accept other keys than its fields, because other objects refuse them."""
+                found, cls = super().model_schema(schema), schema["cls"]
+                reads_keys = any(each.info.mode != "after" for each in cls.__pydantic_decorators__.model_validators.values())
+                is_open = reads_keys or schema.get("custom_init") or cls.model_config.get("extra") == "ignore"
+                return {"additionalProperties": True} | found if is_open and "properties" in found else found
+
             def emit_warning(self, kind: Any, detail: str) -> None:
                 """Its warnings are about defaults, which are left out, and about parts that stay open."""
 
         mode: Any = "serialization" if schemas.is_output else "validation"
-        return schemas.adopt(lambda: self._adapter.json_schema(mode=mode, schema_generator=Lenient), self._cls.__name__)
+        return schemas.adopt(lambda: self.adapter.json_schema(mode=mode, schema_generator=Lenient), self._cls.__name__)
 
     def _dump(self, value: Any, path: str, by_alias: bool, exclude: Any) -> Raw:
         try:
-            raw = Raw(self._adapter.dump_json(value, by_alias=by_alias, exclude=exclude, round_trip=True, warnings=False))
+            raw = Raw(self.adapter.dump_json(value, by_alias=by_alias, exclude=exclude, round_trip=True, warnings=False))
         except Exception as error:
             raise ArgumentsError(f"{path} cannot be stored: {error}") from error
         if loss := find_loss(value, self.load(raw, path), path):
@@ -113,7 +120,7 @@ class Pydantic(Converter):
 
     def _validate(self, text: bytes, path: str) -> Any:
         try:
-            return self._adapter.validate_json(text, **self._options)
+            return self.adapter.validate_json(text, **self._options)
         except self._invalid as error:
             first = error.errors()[0]
             steps = "".join(f"[{step}]" if isinstance(step, int) else f".{step}" for step in first["loc"])

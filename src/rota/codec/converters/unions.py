@@ -41,17 +41,17 @@ class Union(Converter):
     """
 
     def __init__(self, members: Sequence[Member]) -> None:
-        self._members = sorted(members, key=lambda member: (not member.plain, member.plain and "float" in member.name))
+        self.members = sorted(members, key=lambda member: (not member.plain, member.plain and "float" in member.name))
         self._name = " | ".join(member.name for member in members)
 
     def dump(self, value: Any, path: str) -> Any:
-        instance_of = [member for member in self._members if member.cls is not None and isinstance(value, member.cls)]
+        instance_of = [member for member in self.members if member.cls is not None and isinstance(value, member.cls)]
         instance_of.sort(key=lambda member: member.cls is not type(value))
         if isinstance(value, Iterator) and instance_of:
             value = read_items(value, path)  # a member that rejects it must not consume it
         errors = []
         # The others may accept it too, as `float` does an int.
-        for member in instance_of + [member for member in self._members if member not in instance_of]:
+        for member in instance_of + [member for member in self.members if member not in instance_of]:
             try:
                 raw = to_raw(member.converter.dump(value, path), path)
             except ArgumentsError as error:
@@ -65,7 +65,7 @@ class Union(Converter):
         if entries.keys() == {TAG, "value"}:
             return self._tagged(ANY.load(entries[TAG], path), path).converter.load(entries["value"], path)
         reasons = []
-        for member in sorted(self._members, key=lambda each: 0 if each.keys is None else len(entries.keys() - each.keys)):
+        for member in sorted(self.members, key=lambda each: 0 if each.keys is None else len(entries.keys() - each.keys)):
             try:
                 return member.converter.load(raw, path)
             except ArgumentsError as error:
@@ -73,7 +73,7 @@ class Union(Converter):
         raise ArgumentsError(f"{path} matches no member of `{self._name}` ({'; '.join(reasons)})")
 
     def json_schema(self, schemas: Schemas) -> Schema:
-        members = [member for member in self._members if not isinstance(member.converter, Unsupported)]
+        members = [member for member in self.members if not isinstance(member.converter, Unsupported)]
         forms = [member.converter.json_schema(schemas) for member in members]
         tagged = [
             {"type": "object", "properties": {TAG: {"const": member.name}, "value": form}, "required": [TAG, "value"]}
@@ -84,7 +84,7 @@ class Union(Converter):
         return {"anyOf": forms + tagged} if forms else {}
 
     def _tagged(self, name: object, path: str) -> Member:
-        for member in self._members:
+        for member in self.members:
             if member.name == name:
                 return member
         raise ArgumentsError(f"{path} was stored as {brief(name)}, which is not in `{self._name}`: add it to the annotation")
@@ -94,7 +94,7 @@ class Union(Converter):
             return True
         if chosen.plain:
             return False
-        others = [member for member in self._members if member is not chosen]
+        others = [member for member in self.members if member is not chosen]
         if chosen.keys is not None and any(member.keys is not None for member in others):
             return True  # their fields may come to overlap in a later deploy
         return any(_accepts(member, raw, path) for member in others)
