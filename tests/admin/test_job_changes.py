@@ -10,7 +10,8 @@ import pytest
 
 from rota import ConfigError, JobNotFound, MoveRefused, Rota, State, Transition
 from rota.admin import jobs as admin_jobs
-from rota.admin.jobs import BATCH_SIZE, Step, where
+from rota.admin import where
+from rota.admin.jobs import BATCH_SIZE, Step
 from rota.model import JobRow
 from support.app_helpers import claimed
 from support.apps import Clock
@@ -164,7 +165,7 @@ def test_only_changed_jobs_are_returned(app: Rota) -> None:
     app.cancel(app.send("third").id)
     told: list[Step] = []
     changed = app.change_all(Transition.DELETE, where(status=["queued", "running"]), told.append)
-    assert ([each.id for each in changed], [step.seen for step in told]) == ([waiting.id], [2])
+    assert ([each.id for each in changed], [step.seen for step in told]) == ([waiting.id], [1])
 
 
 def test_a_job_that_left_its_state_since_it_was_found_stays_as_it_is(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -10,7 +10,8 @@ import pytest
 
 from rota import ConfigError, JobNotFound, MoveRefused, Rota, State, Transition
 from rota._utils.ids import new_id
-from rota.admin.jobs import BATCH_SIZE, Step, where
+from rota.admin import where
+from rota.admin.jobs import BATCH_SIZE, Step
 from rota.model import NewJob
 from support.app_helpers import claimed
 from support.apps import Clock

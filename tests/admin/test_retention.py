@@ -9,7 +9,8 @@ from typing import Any
 import pytest
 
 from rota import ConfigError, JobNotFound, Rota, State, Transition
-from rota.admin.jobs import BATCH_SIZE, where
+from rota.admin import where
+from rota.admin.jobs import BATCH_SIZE
 from rota.model import ClaimRequest, Completion, Failed, Failure
 from support.app_helpers import joined
 from support.apps import Clock

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from rota import Cron, Rota
+from rota.model import TaskRow
 from rota.testing import Clock, drain_through
 
 from .conftest import Call
@@ -164,6 +165,10 @@ def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call:
     call("schedules", "add", "export", "nightly", "acme", "--cron", "@daily", *target)
     with Rota(url) as app:
         assert app.run_schedule("export").row.fair == "acme"
+        app.store.declare([TaskRow("export", "default", 0, 5)])
+        assert "needs the task's code" in call.result("schedules", "edit", "export", "nightly", "globex").output
+        call("schedules", "edit", "export", "nightly", "globex", *target)
+        assert app.run_schedule("export").row.fair == "globex"
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)

@@ -55,6 +55,15 @@ def test_listings_hide_secrets_and_json_hides_the_message_of_a_celery_job(app: R
         assert ("hunter2" in printed, "raw message" in printed) == (True, False)
 
 
+def test_an_empty_value_removes_an_argument_only_after_a_question(app: Rota) -> None:
+    job = app.send("erase", customer=7, password="hunter2")
+    job.cancel()
+    assert "no argument that can be removed" in run(app, "jobs", "retry", job.id, "--set", "password=").output
+    for answer, is_kept in (("n", True), ("y", False)):
+        assert "removes the argument 'customer'" in run(app, "jobs", "retry", job.id, "--set", "customer=", input=answer).output
+        assert ("customer" in job.refresh().row.args) is is_kept
+
+
 def test_an_argument_is_set_before_a_retry(app: Rota) -> None:
     job = app.task(name="divide", retry=False)(lambda by: 1 / by).enqueue(0)
     app.drain()

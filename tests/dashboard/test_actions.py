@@ -103,8 +103,9 @@ def test_queues_limits_and_schedules_are_changed(shop: Shop, client: Client, cap
     post(client, "/queues/resume", {"queue": "mail"})
     assert not any(queue.paused for queue in app.queues())
     post(client, "/limits/override", {"name": "exports", "size": "5"})
-    assert app.limits()[0].size == "5"
-    post(client, "/limits/override", {"name": "exports", "clear": "1"})
+    assert "has changed since" in text(post(client, "/limits/override", {"name": "exports", "size": "9", "seen": ""}))
+    assert (app.limits()[0].size, 'name="seen" value="5"' in client.get("/limits").text) == ("5", True)
+    post(client, "/limits/override", {"name": "exports", "clear": "1", "seen": "5"})
     assert app.limits()[0].size == "1"
     assert '"everybody"' in text(post(client, "/schedules/run", {"task": "greet", "name": app.schedules()[0].name}))
     assert logged(caplog) == [("ada", action) for action in ("pause", "resume", "override", "override", "run")]

@@ -121,6 +121,56 @@ def test_a_refused_retry_leaves_the_arguments_alone(memory: Rota) -> None:
     assert (job.refresh().row.args, states(job)) == ('{"by":0}', ["failed"])
 
 
+def billing(app: Rota, **options: Any) -> Any:
+    @app.task(name="bill", key=lambda order: f"order:{order}", fair=lambda tenant: tenant, **options)
+    def bill(tenant: str, order: int, note: str = "") -> None: ...
+
+    return bill
+
+
+def cancelled(job: Job[Any]) -> Job[Any]:
+    job.cancel()
+    return job.refresh()
+
+
+def test_computed_keys_follow_the_arguments_and_given_keys_stay(memory: Rota) -> None:
+    bill, client = billing(memory), client_of(memory)
+    for options, order, keys in (
+        ({"metadata": {"tenant": "only a tag"}}, "8", ("order:8", "globex")),
+        ({"key": "mine", "fair": "vip"}, "9", ("mine", "vip")),
+        ({"key": False}, "9", (None, "globex")),
+        ({}, "8", ("order:7", "acme")),  # the first job has that key by now
+    ):
+        job = cancelled(bill.using(**options).enqueue("acme", 7))
+        edit(client, job, tenant="globex", order=order)
+        assert (job.refresh().row.key, job.row.fair) == keys
+
+
+@pytest.mark.parametrize("options", [{"key_until": "1h"}, {"replace": True}])
+def test_a_lasting_or_debounced_key_refuses_only_an_edit_that_changes_it(memory: Rota, options: dict[str, Any]) -> None:
+    job, client = cancelled(billing(memory, **options).enqueue("acme", 7)), client_of(memory)
+    assert "enqueue a new job instead" in text(edit(client, job, order="8"))
+    assert "retried the job" in text(edit(client, job, note="again"))
+
+
+def test_a_key_is_not_left_behind_without_the_code_or_with_unreadable_arguments(memory: Rota) -> None:
+    job, client = cancelled(memory.named("bill").using(key="order:x").enqueue("acme", "x")), client_of(memory)
+    assert "needs the task's code" in text(edit(client, job, **{"2": "8"}))
+    billing(memory)
+    assert "no longer fit the task" in text(edit(client, job, order="8"))
+
+
+def test_a_stale_form_does_not_undo_another_edit(memory: Rota) -> None:
+    job, client = cancelled(billing(memory).enqueue("acme", 7)), client_of(memory)
+    form = form_of(client.get(f"/jobs/arguments?id={job.id}"))
+    edit(client, job, order="8")
+    job.cancel()
+    for _ in range(2):  # the form that comes back with the refusal is stale too
+        refused = post(client, "/jobs/arguments", form | {"arg-note": "late"})
+        assert "has changed since this form was opened" in text(refused)
+        form = form_of(refused)
+
+
 @pytest.mark.parametrize(("steps", "result"), [("drop", 22), ("keep", 2)])
 def test_saved_steps_need_a_decision(memory: Rota, steps: str, result: int) -> None:
     @memory.task(name="flow", retry=False, keep_result=True)
@@ -149,7 +199,7 @@ def test_the_output_of_another_job_stays(memory: Rota) -> None:
 def test_a_celery_message_is_not_edited(memory: Rota) -> None:
     job, client = failed(memory, id="1", args=[1], kwargs={}, secret_envelope="{}"), client_of(memory)
     assert "Edit and retry" not in text(client.get(f"/jobs/{job.id}"))
-    assert "send the task again" in text(post(client, "/jobs/arguments", {"id": job.id, "claim": "1", "arg-args": "[2]"}))
+    assert "send the task again" in text(post(client, "/jobs/arguments", {"id": job.id, "arg-args": "[2]"}))
 
 
 def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:
@@ -162,7 +212,7 @@ def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:
 
 def test_viewers_get_none_of_it(memory: Rota) -> None:
     job, viewer = failed(memory), client_of(memory, "viewer")
-    form = {"task": "anything", "id": job.id, "claim": "1"}
+    form = {"task": "anything", "id": job.id}
     for path in ("/jobs/new", "/jobs/arguments", "/tasks/pause", "/tasks/resume"):
         assert post(viewer, path, form).status_code == 403
         assert viewer.get(path, query_string=form).status_code in (403, 405)

@@ -129,3 +129,22 @@ def test_an_empty_field_follows_the_task_and_an_edit_keeps_that(app):
     assert app.schedules()[0].inherited == ("queue", "max_attempts", "expires", "fair", "key", "key_until", "replace")
     post(client, "/schedules/edit", form | {"queue": "default", "priority": ""})
     assert app.schedules()[0].inherited == ("priority", "max_attempts", "expires", "fair", "key", "key_until", "replace")
+
+
+def test_a_form_is_stale_after_an_edit_but_not_after_a_run(app: Rota) -> None:
+    client = client_of(app)
+    post(client, "/schedules/edit", NEW)
+    form = fields(client.get("/schedules/edit", query_string=KEY))
+    drain_through(app, days=2)
+    assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"queue": "slow"}))
+    for _ in range(2):  # the form that comes back with the refusal is stale too
+        refused = post(client, "/schedules/edit", form | {"priority": "5"})
+        assert "has changed since this form was opened" in text(refused)
+        form = fields(refused)
+    assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 0)]
+
+
+def test_a_computed_key_follows_the_edited_arguments(app: Rota) -> None:
+    app.task(name="poll", key=lambda feed: f"feed:{feed}")(lambda feed: None).save_schedule("@daily", 7)
+    post(client_of(app), "/schedules/edit", {"task": "poll", "name": "default", "when": "@daily", "args": "[8]"})
+    assert app.schedules()[0].job.key == "feed:8"

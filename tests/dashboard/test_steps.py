@@ -71,7 +71,7 @@ def test_a_stale_confirmation_retries_nothing(orders: Orders) -> None:
 def test_edited_arguments_are_retried_from_a_step(orders: Orders) -> None:
     job, client = orders.failed(), client_of(orders.app)
     assert "and all later steps again: charge labels approval <b>ship" in text(client.get(f"/jobs/arguments?id={job.id}"))
-    form = {"id": job.id, "claim": job.refresh().row.claim, "arg-address": "Oslo", "steps": "from", "from_step": "<b>ship"}
+    form = {"id": job.id, "arg-address": "Oslo", "steps": "from", "from_step": "<b>ship"}
     post(client, "/jobs/arguments", form)
     orders.app.drain()
     assert orders.ran == ["ship"]

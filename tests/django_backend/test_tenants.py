@@ -352,7 +352,7 @@ def test_without_confine_a_key_is_looked_up_on_an_event_loop(run: Callable[[str]
     run("""
 import asyncio
 from rota import testing
-from rota.admin.jobs import where
+from rota.admin import where
 tenants.instrument()
 job = note.using(key="k").enqueue("public")
 

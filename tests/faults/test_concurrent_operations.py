@@ -16,7 +16,7 @@ from fleet import Fleet, rescue
 from rota import Limit, Rota, Transition
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
-from rota.admin.jobs import where
+from rota.admin import where
 from rota.model import ClaimRequest, Completion, Failed, Failure, State, WorkerRow
 from support.execution_log import account, starts
 from support.patience import PATIENCE

@@ -13,6 +13,7 @@ from rota.admin import queues as queues
 from rota.admin import retention as retention
 from rota.admin import schedules as schedules
 from rota.admin import search as search
+from rota.admin import selection as selection
 from rota.admin import stacks as stacks
 from rota.admin import stats as stats
 from rota.admin import workers as workers
@@ -23,13 +24,14 @@ from rota.admin.failures import FailureGroup, Failures, failure_groups
 from rota.admin.health import check as check
 from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity
 from rota.admin.history import Point, Series, Summary, Total
-from rota.admin.jobs import ProgressCallback, Step, where
+from rota.admin.jobs import ProgressCallback, Step
 from rota.admin.limits import key_sizes as key_sizes
 from rota.admin.limits import limit_jobs
 from rota.admin.messages import signal_waits as signal_waits
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
 from rota.admin.search import ArgsMatcher, MatchCount, Search, SearchPage, args_contain, count_jobs, search_jobs
+from rota.admin.selection import where
 from rota.admin.stats import Stats
 from rota.model import Activity, Changed, Count, Depth, Filter, Histogram, StoreWarning
 from rota.model.lasting_keys import LastingKey

@@ -100,9 +100,9 @@ class LazyGroup(click.Group):
                 formatter.write_dl([(name.ljust(width), summary) for name, summary in commands.items()])
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
-        if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has warned
+        if not ctx.resilient_parsing and "ROTA_SUPERVISED" not in os.environ:  # the supervisor has checked
             for name in repeated_options(self, args):
-                click.echo(f"rota: warning: {name} takes one value but is repeated; only the last is used", err=True)
+                ctx.fail(f"{name} takes one value but is repeated: pass it once")
         try:
             return super().parse_args(ctx, args)
         except click.NoSuchOption as error:

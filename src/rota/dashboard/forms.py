@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
+from hashlib import sha256
 from typing import Any, TypeVar
 
 from rota._utils.clock import Micros, to_timestamp
@@ -89,6 +90,17 @@ def search_of(filters: Mapping[str, str]) -> Search:
         signal=filters.get("signal"),
         fair=filters.get("fair"),
     )
+
+
+def fingerprint(*shown: object) -> str:
+    """Return the value of a form's hidden field `seen`, which identifies what the form shows. Pass no secret."""
+    return sha256(ascii(shown).encode()).hexdigest()
+
+
+def check_current(values: Mapping[str, str], subject: str, current: str) -> None:
+    """Refuse a form that showed something other than `current`, because it would undo someone else's change."""
+    if values.get("seen", current) != current:
+        raise ConfigError(f"{subject} has changed since this form was opened: go back, and open the form again")
 
 
 def edit(values: Mapping[str, str]) -> Edit:

@@ -6,6 +6,7 @@ import json
 import re
 from collections.abc import Iterator, Sequence
 from contextlib import suppress
+from itertools import zip_longest
 from typing import Any
 
 from msgspec import Struct
@@ -75,6 +76,20 @@ def parse_query(text: str) -> Query:
     if terms and not any(term.name or term.value for term in terms):  # it must not select every job
         raise ConfigError(f"search={brief(text)}: put the text to search for between the quotes")
     return Query(terms, ids)
+
+
+def check_terms(text: str) -> None:
+    """Raise `ConfigError` for a term without a value, as an unset variable leaves it. It would match too many jobs.
+
+    A word with a colon that other words follow is a part of an error message.
+
+    >>> check_terms("ValueError: no such order")
+    """
+    found = list(_TERM.finditer(text))
+    for term, following in zip_longest(found, found[1:]):
+        ends_phrase = following is None or following["value"] or following["label"]
+        if term["phrase"] in ('""', "''") or (ends_phrase and re.fullmatch(r"[^\W\d][\w.-]*[:=],?", term[0])):
+            raise ConfigError(f"the search term {term[0]} has no value: add one, or put the term in quotes to find it as text")
 
 
 def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> bool:

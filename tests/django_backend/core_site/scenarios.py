@@ -604,7 +604,7 @@ def changes_follow_the_transaction():
 def the_transaction_reads_its_changes():
     result = tasks.echo.enqueue()
     with suppress(ZeroDivisionError), transaction.atomic():
-        assert app.change_all(Transition.CANCEL, admin.jobs.where("queued"))
+        assert app.change_all(Transition.CANCEL, admin.where("queued"))
         result.refresh()
         assert result.status == "FAILED"
         raise ZeroDivisionError

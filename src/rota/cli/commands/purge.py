@@ -16,7 +16,7 @@ from rota.admin.records import counts_record
 from rota.app import Rota
 from rota.cli.audit import recording
 from rota.cli.interrupts import interruptible
-from rota.cli.loader.options import app_or_url_options, open_existing_app
+from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.humanize import format_state_counts
 from rota.cli.output.json import json_option, write_json
@@ -25,6 +25,7 @@ from rota.cli.params import duration
 from rota.codec.text import visible
 from rota.errors import StoreSealed, StoreUnavailable
 from rota.model import RepairPhase, RepairProgress, State
+from rota.model.admin import Retention
 from rota.rules.settings import ages
 
 _PHASE_LABELS = {RepairPhase.JOBS: "scanned", RepairPhase.FINDERS: "found", RepairPhase.NUMBERS: "counted"}
@@ -67,21 +68,25 @@ def purge(
     if not dry_run:
         with suppress(StoreSealed):  # the purge itself is refused below, if there is anything to delete
             _repair(app)  # before counting, which would miss jobs that are absent from the indexes
-    counts = app.purgeable(**keep)
+    # The time and the periods are fixed now, so that the purge deletes no job that becomes old enough after the count.
+    began = current_time(app)
+    periods, own = retention.periods(app._admin_store, app._settings.ages, ages(keep) if keep else None, app.tasks, app.now())
+    counts = retention.prunable(app.store, periods, began, own)
     total = sum(counts.values())
     question = f"Delete {plural(total)} ({format_state_counts(counts)}) from {app.store.url}?"
     if total and not (dry_run or yes or click.confirm(visible(question))):
         echo("nothing was deleted")
         ctx.exit(1)
     if not dry_run and total:
-        counts = _purge(app, ages(keep) if keep else None)
+        counts = _purge(app, periods, own, began)
+        if not yes and (spared := sum(retention.prunable(app.store, periods, app.now(), own).values())):
+            echo(f"{plural(spared)} spared: they became old enough after the jobs were counted", err=True)
     elif not dry_run:
         _prune_limit_partitions(app)
     _print_result(counts, dry_run, as_json)
 
 
-def _purge(app: Rota, given: Mapping[State, Micros] | None) -> dict[State, int]:
-    periods, own = retention.periods(app.store, app._settings.ages, given, app.tasks, app.now())
+def _purge(app: Rota, periods: Mapping[State, Micros], own: Mapping[str, Retention], began: Micros) -> dict[State, int]:
     counts: Counter[State] = Counter()
 
     def purged(step: dict[State, int]) -> None:
@@ -89,7 +94,7 @@ def _purge(app: Rota, given: Mapping[State, Micros] | None) -> dict[State, int]:
         recorder.add(f"purged {plural(counts.total())} ({format_state_counts(counts)})", sum(step.values()))
 
     with recording(app, "purge") as recorder, interruptible(lambda: recorder.description) as guard:
-        return jobs.purge(app.store, periods, app.now(), purged, guard, own=own)
+        return jobs.purge(app.store, periods, began, purged, guard, own=own)
 
 
 def _prune_limit_partitions(app: Rota) -> None:

@@ -20,12 +20,13 @@ from rota._utils.ids import is_id
 from rota.admin import MatchCount, Search, count_jobs, search_jobs
 from rota.admin import jobs as admin_jobs
 from rota.admin.audit import PAST_TENSE, describe_filters
-from rota.admin.bulk import Change
+from rota.admin.bulk import BulkChange, Change
 from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import effects_of
 from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
 from rota.admin.search import count_by_state, oldest_enqueued
+from rota.admin.selection import as_counted, can_change, changeable, ran_since
 from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import plural
@@ -33,7 +34,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
 from rota.errors import ConfigError
-from rota.model import TRANSITIONS, UNFINISHED, JobRow, State, Transition
+from rota.model import UNFINISHED, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
 
@@ -63,8 +64,8 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     shown: dict[str, Any] = {"action": action, "filters": filters, "labels": forms.FILTERS, "back": _back(values)}
     shown |= {"values": values, "problem": problem, "status": 200 if problem is None else 400}
     if values.get("scope") != "all":
-        ids = _ids(values)
-        jobs = [job for job in previews(page.store).get(ids) if job.state in TRANSITIONS[action]]
+        ids, shown["began"] = _ids(values), _began(values) if "began" in values else page.now
+        jobs = [job for job in previews(page.store).get(ids) if can_change(action, job)]
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
         shown["oldest"] = min((job.created_at for job in jobs), default=None)
@@ -72,7 +73,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         return page.render(
             "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
         )
-    search = _narrowed(forms.search_of(filters), action)
+    search = _selection(filters, action)
     count = _count(page, search, values)
     jobs = list(count.sample)
     sampled = count.before is not None or len(jobs) < count.jobs
@@ -175,13 +176,13 @@ def _change_selected(page: Page, wanted: Change) -> Response:
         seen = forms.STATES.get(values.get(f"seen-{id}", ""), ())
         return UNFINISHED if seen and not seen[0].final else seen
 
-    # A retry goes oldest first, which keeps the order of a sequence.
-    ordered = next(admin_jobs.in_order(action, previews(page.store).get(ids)), []) if action is Transition.RETRY else ids
     with page.changing(wanted) as bulk:
+        rows = _not_run_since(page, bulk, ids)
+        # A retry goes oldest first, which keeps the order of a sequence.
+        ordered = next(admin_jobs.in_order(action, rows), []) if action is Transition.RETRY else [row.id for row in rows]
         for only, alike in groupby(ordered, allowed):
             bulk.apply_to_ids(list(alike), only)
-        message = _summary(action, bulk.changed, len(ids), bulk.followers)
-        message += "".join(f" Refused: {why}." for why in sorted(bulk.refusals))
+        message = _summary(action, bulk.changed, len(ids), bulk.followers) + _notes(bulk)
         if bulk.running:
             message += f" {plural(bulk.running)} will stop when the task function notices."
         message += _advice(bulk.stranded())
@@ -190,10 +191,20 @@ def _change_selected(page: Page, wanted: Change) -> Response:
     return page.redirect(target, message, succeeded=bulk.changed == len(ids))
 
 
+def _not_run_since(page: Page, bulk: BulkChange, ids: list[str]) -> list[JobRow]:
+    """Return these jobs in order. A retry or a delete spares those that have run since the user saw them."""
+    found = {row.id: row for row in previews(page.store).get(ids)}
+    ran: set[str] = set()
+    if "began" in page.request.form and bulk.change.transition in (Transition.RETRY, Transition.DELETE):
+        ran = ran_since(page.store, _began(page.request.form), list(found.values()))
+    bulk.spared = len(ran)
+    return [found[id] for id in ids if id in found and id not in ran]
+
+
 def _retry_with_followers(page: Page) -> Response:
     ids = _ids(page.request.form)
     with page.changing(Change(Transition.RETRY, followers=True)) as bulk:
-        bulk.apply_to_ids(ids, (State.FAILED, State.CANCELLED))
+        bulk.apply_to_ids([row.id for row in _not_run_since(page, bulk, ids)], (State.FAILED, State.CANCELLED))
         followers = plural(bulk.followers, "follower")
         message = f"Retried {plural(len(ids))} and {followers}."
         succeeded = bulk.changed == len(ids)
@@ -201,45 +212,73 @@ def _retry_with_followers(page: Page) -> Response:
             message, succeeded = f"Retried {followers}.", True
         elif not succeeded:
             message = _summary(Transition.RETRY, bulk.changed, len(ids)) + (f" Retried {followers}." if bulk.followers else "")
-        message += _advice(bulk.stranded())
+        message += _notes(bulk) + _advice(bulk.stranded())
     return page.redirect(_back(page.request.form), message, succeeded=succeeded)
 
 
 def _change_matching(page: Page, wanted: Change) -> Response:
+    """Count the jobs again, and then change them. Each takes as many requests as it needs."""
     values, action = page.request.form, wanted.transition
     filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
-    search, deadline = _narrowed(forms.search_of(filters), action), monotonic() + STEP_SECONDS
-    find = partial(search_jobs, page.store, search, now=page.app.now(), redactor=page.site.redactor)
+    search, deadline = _selection(filters, action), monotonic() + STEP_SECONDS
+    find = partial(search_jobs, previews(page.store), search, now=page.app.now(), redactor=page.site.redactor)
+    total = forms.integer(values, "total")
+    is_changing = before is not None and "recounted" not in values
+    if total is not None and not is_changing and not _is_at_most(page, search, total):
+        recounted = forms.integer(values, "recounted") or 0
+        while True:
+            found = find(limit=admin_jobs.BATCH_SIZE, before=before)
+            recounted += sum(was_counted for _, was_counted in as_counted(page.store, action, search, began, found.jobs))
+            if recounted > total:
+                return _ask_again(page, total)
+            if (before := found.before) is None:
+                break
+            if monotonic() >= deadline:
+                return _progress(page, "Counting the jobs again.", {"before": before, "matched": 0, "recounted": recounted})
     with page.changing(wanted, continues=forms.integer(values, "recorded")) as bulk:
         bulk.matching = describe_filters(filters | {"key": page.site.redactor.unique_key(search.task, search.key)})
-        bulk.seen, bulk.changed, bulk.followers, stranded = (
-            forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "stranded")
+        bulk.seen, bulk.changed, bulk.followers, bulk.spared, bulk.dependents, stranded = (
+            forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "spared", "dependents", "stranded")
         )
         while True:
-            _, before = bulk.apply_to_page(find, search.filter.states, began, before)
+            _, before = bulk.apply_to_page(find, search, began, before)
             if before is None or monotonic() >= deadline:
                 break
         stranded += bulk.stranded().jobs
-    matched, changed, revived, recorded = bulk.seen, bulk.changed, bulk.followers, bulk.recorder and bulk.recorder.at
     if before is None:
-        message = _summary(action, changed, matched, revived) + _advice(Stranded(stranded))
-        return page.redirect(_back(values), message, succeeded=0 < matched == changed)
-    carried = {
-        name: values[name]
-        for name in ("action", "scope", "began", "total", "from", "followers", *_EDIT_FIELDS)
-        if name in values
-    }
+        counted = max(bulk.seen, total or 0)
+        message = _summary(action, bulk.changed, counted, bulk.followers) + _notes(bulk) + _advice(Stranded(stranded))
+        return page.redirect(_back(values), message, succeeded=0 < counted == bulk.changed)
+    position = {"before": before, "recorded": bulk.recorder and bulk.recorder.at, "matched": bulk.seen, "changed": bulk.changed}
+    position |= {"revived": bulk.followers, "spared": bulk.spared, "dependents": bulk.dependents, "stranded": stranded}
+    return _progress(page, f"{PAST_TENSE[action].capitalize()} {plural(bulk.changed)} so far.", position)
+
+
+def _is_at_most(page: Page, search: Search, total: int) -> bool:
+    """Return whether a quick count shows that at most this many jobs match."""
+    count = count_jobs(previews(page.store), search, now=page.app.now(), redactor=page.site.redactor)
+    return count.before is None and count.jobs <= total
+
+
+def _ask_again(page: Page, total: int) -> Response:
+    values = page.request.form.copy()
+    for name in ("began", "total", "before", "recounted"):
+        values.poplist(name)
+    return _confirmation(page, values, f"more jobs match than the {total:,} that you confirmed, so nothing was changed")
+
+
+def _progress(page: Page, summary: str, position: dict[str, Any]) -> Response:
+    """Render the form that continues a change of all matching jobs."""
+    values = page.request.form
+    carried = {name: values.get(name) for name in ("action", "scope", "began", "total", "from", "followers", *_EDIT_FIELDS)}
     return page.render(
         "progress.html",
         live=False,
-        action=action,
-        summary=f"{PAST_TENSE[action].capitalize()} {plural(changed)} so far.",
-        matched=matched,
+        action=_action(values),
+        summary=summary,
+        matched=position["matched"],
         total=forms.integer(values, "total"),
-        fields=filters
-        | carried
-        | {"before": before, "matched": matched, "changed": changed, "stranded": stranded, "revived": revived}
-        | ({} if recorded is None else {"recorded": recorded}),
+        fields=forms.filters_of(values) | carried | position,
         back=_back(values),
     )
 
@@ -268,12 +307,10 @@ def _ids(values: MultiDict[str, str]) -> list[str]:
     return ids
 
 
-def _narrowed(search: Search, action: Transition) -> Search:
-    """Restrict a search to the states that allow the action, so that the count is what the action will change."""
-    states = tuple(state for state in search.states or State if state in TRANSITIONS[action])
-    if not states:
-        raise ConfigError(f"cannot {action} {' or '.join(search.states)} jobs: choose another state")
-    return replace(search, states=states)
+def _selection(filters: Mapping[str, str], action: Transition) -> Search:
+    """Return the jobs of the list with these filters that the action can change."""
+    search = forms.search_of(filters)
+    return changeable(replace(search, states=search.filter.states or tuple(State)), action)
 
 
 def _back(values: Mapping[str, str]) -> str:
@@ -291,6 +328,10 @@ def _back(values: Mapping[str, str]) -> str:
 
 def _and_followers(followers: int) -> str:
     return f" and {plural(followers, 'follower')}" if followers else ""
+
+
+def _notes(bulk: BulkChange) -> str:
+    return "".join(f" {note[0].upper()}{note[1:]}." for note in bulk.notes())
 
 
 def _advice(stranded: Stranded) -> str:

@@ -52,8 +52,12 @@ def index(page: Page, problem: str | None = None) -> Response:
 def override(page: Page) -> Response:
     form = page.request.form
     name, size = form["name"], None if "clear" in form else form["size"].strip()
+    key = form.get("key", "").strip()
     try:
-        if key := form.get("key", "").strip():
+        if "seen" in form:  # a form in which the key is typed shows no size
+            current = page.store.find_key_sizes([(name, key)]).get((name, key)) if key else page.store.overrides().get(name)
+            forms.check_current(form, "the size", "" if current is None else str(current))
+        if key:
             return _override_key(page, name, size or None, key)
         page.app.set_limit(name, size)
     except ConfigError as error:

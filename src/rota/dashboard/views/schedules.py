@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 import msgspec
 from werkzeug.wrappers import Response
 
-from rota._utils.clock import SECOND
+from rota._utils.clock import SECOND, Micros
 from rota.admin.audit import AuditRecord, pauses_by, schedule_subject
 from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app.schedules import ScheduleEdit
@@ -17,6 +17,7 @@ from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
+from rota.model import StoredSchedule
 from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.text import local_time, timing_warning
@@ -59,14 +60,20 @@ def form(page: Page) -> Response:
         return page.error(403, "Not allowed", "Only operators can change schedules.")
     if "name" not in page.request.args:
         return _render_form(page, {"new": "1", "name": "default", "task": page.request.args.get("task", "")})
-    if (schedule := _find(page, page.request.args)) is None or not schedule.stored or (job := schedule.job) is None:
+    if (schedule := _find(page, page.request.args)) is None or not schedule.stored:
         return _missing(page)
+    values = _values_of(page, schedule)
+    return _render_form(page, values | {"task": schedule.task, "name": schedule.name, "seen": forms.fingerprint(values)})
+
+
+def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
+    """Return the editable fields of a stored schedule. Its runs change none of them."""
+    job = schedule.job
+    assert job is not None
     # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
     is_public = not is_too_deep(job.args) and page.site.redactor.arguments(job) == json.loads(job.args)
     when, start, until = split_bounds(schedule.cron)
-    values = {
-        "task": schedule.task,
-        "name": schedule.name,
+    return {
         "when": when.partition(" in ")[0],
         "zone": "" if when.startswith("@every") and schedule.zone == "UTC" else schedule.zone,
         "start": start or "",
@@ -77,7 +84,6 @@ def form(page: Page) -> Response:
         "priority": "" if "priority" in schedule.inherited else str(job.priority),
         "key": "" if "key" in schedule.inherited else job.key or "",
     }
-    return _render_form(page, values)
 
 
 def save(page: Page) -> Response:
@@ -85,9 +91,13 @@ def save(page: Page) -> Response:
     values = page.request.form
     new = "new" in values
     task, name = (values[field].strip() if new else values[field] for field in ("task", "name"))
+
+    def check(stored: StoredSchedule, now: Micros) -> None:
+        forms.check_current(values, "the schedule", forms.fingerprint(_values_of(page, listed_stored(stored, now))))
+
     try:
         change = ScheduleEdit.from_form(
-            page.app._client, task, name, _form_of(values, None if new else _find(page, values)), new=new
+            page.app._client, task, name, _form_of(values, None if new else _find(page, values)), new=new, check=check
         )
         if "preview" in values and (stored := change.preview().stored) is not None:
             return _render_form(page, values, preview=listed_stored(stored, page.now))

@@ -101,11 +101,17 @@ class JobAdmin(Protocol):
         `only` works as in `change`. A scheduled job whose due time is not changed stays scheduled. Any other waiting job
         becomes scheduled if it is due in the future, and otherwise queued. So a held job is queued, and its limits are checked
         again. Running and finished jobs are left unchanged. Notifies idle workers.
+
+        A job is postponed if its new due time is in the future and later than `JobRow.earliest`. Its expiry then moves by as
+        much. No other edit changes the expiry.
         """
 
     @abstractmethod
-    def set_arguments(self, id: str, expected: str, args: str) -> bool:
-        """Replace the arguments of a failed or cancelled job if they equal `expected`. Return whether it now has `args`."""
+    def set_arguments(self, id: str, expected: str, args: str, key: str | None, fair: str | None) -> bool:
+        """Replace the arguments, the unique key and the fairness key of a failed or cancelled job, atomically.
+
+        Nothing changes unless its arguments equal `expected` or `args`. Returns whether it now has `args`.
+        """
 
     @abstractmethod
     def prune(self, ages: Mapping[State, Micros], limit: int, now: Micros | None = None) -> dict[State, int]:

@@ -261,6 +261,12 @@ set priority = coalesce(:priority, priority),
     queue = coalesce(:queue, queue),
     due = case when {waits_for_links} then due else coalesce({edited_due}, due) end,
     not_before = case when {waits_for_links} then coalesce({edited_due}, not_before) end,
+    -- A postponed job keeps the time between its due time and its expiry.
+    expires_at = case
+        when expires_at is not null and {given_delay} > 0 and {edited_due} > {own_due}
+        then {least}(expires_at + ({edited_due}) - {own_due}, :never)
+        else expires_at
+    end,
     state = case
         when {waits_for_links} then state
         -- The job is scheduled if the new time is in the future. Without a new time, a scheduled job stays scheduled.
@@ -287,9 +293,10 @@ group by queue, task, state
 having sum(jobs) <> 0
 
 -- name: set_arguments
--- Replace the arguments of a finished job that did not succeed, and return its id. Nothing happens if someone else has changed
--- the arguments. If the call is repeated, the job already has the new arguments, and its id is returned again.
-update rota_history set args = :args where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
+-- Replace the arguments and keys of a finished job that did not succeed, and return its id. Nothing happens if someone else has
+-- changed the arguments. If the call is repeated, the job already has the new arguments, and its id is returned again.
+update rota_history set args = :args, key = :key, fair = :fair
+where id = :job_id and state <> 'succeeded' and args in (:expected, :args) returning id
 
 -- fragment: kept_attempts
 -- The record of a snooze or a release is deleted once it is this many claims old. The records of other outcomes stay.

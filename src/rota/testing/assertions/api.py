@@ -146,7 +146,7 @@ def _parse_filter(
     app: Rota, task: Target | str | None, status: str | Sequence[str]
 ) -> tuple[Expected | None, tuple[State, ...]]:
     check_app(app)
-    states = jobs.where(status).states or ALL
+    states = jobs.filter_by(status or None).states or ALL
     if task is None:
         return None, states
     expected = Expected.of(app.named(task) if isinstance(task, str) else task)

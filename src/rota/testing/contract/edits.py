@@ -1,11 +1,12 @@
-"""Tests of editing a waiting job's priority, queue and due time."""
+"""Tests of editing a waiting job's priority, queue and due time, and a failed job's keys."""
 
 from __future__ import annotations
 
 import pytest
 
 from rota._utils.clock import Micros
-from rota.model import TRANSITIONS, Again, Changed, Edit, State, Transition
+from rota.model import TRANSITIONS, Again, Changed, Dependency, Edit, State, Transition
+from rota.model.batches import Group, with_group
 from rota.stores.base import Store
 from rota.testing.contract.channel_helpers import SOON
 from rota.testing.contract.helpers import (
@@ -13,9 +14,11 @@ from rota.testing.contract.helpers import (
     MINUTE,
     NOW,
     STATES,
+    change,
     claim,
     finish,
     found,
+    having,
     ids,
     job_in,
     join,
@@ -110,6 +113,33 @@ class Editing:
         id = queued(store)
         edited(store, id, now=NOW + 5, delay=MINUTE)
         assert (row(store, id).due, state(store, id)) == (NOW + 5 + MINUTE, State.SCHEDULED)
+
+    def test_only_a_postponement_moves_the_expiry(self, store: Store) -> None:
+        postponed, earlier, overdue = (queued(store, delay=delay, expires=MINUTE) for delay in (0, 10 * MINUTE, 0))
+        lasting = queued(store)
+        store.edit(Edit(run_at=LATER), [postponed, lasting], NOW)
+        edited(store, earlier, delay=MINUTE)
+        edited(store, overdue, now=NOW + 5, delay=0)
+        expiries = [row(store, id).expires_at for id in (postponed, earlier, overdue, lasting)]
+        assert expiries == [LATER + MINUTE, LATER + MINUTE, NOW + MINUTE, None]
+        store.promote(10, now=LATER)
+        assert (state(store, postponed), state(store, overdue)) == (State.QUEUED, State.CANCELLED)
+
+    def test_the_expiry_of_a_postponed_follower_or_item_moves_too(self, store: Store) -> None:
+        store = having(store, "workflows")
+        after = (Dependency(queued(store), True),)
+        followers = [queued(store, after=after, delay=delay, expires=MINUTE) for delay in (0, MINUTE)]
+        item = queued(store, context=with_group(None, Group("f" * 32, 9, 500)), delay=500, expires=MINUTE)
+        store.edit(Edit(run_at=LATER), [*followers, item], NOW)
+        assert [row(store, id).expires_at for id in (*followers, item)] == [LATER + MINUTE] * 2 + [LATER + 500 + MINUTE]
+
+    def test_new_arguments_come_with_their_keys(self, store: Store) -> None:
+        id = job_in(store, State.FAILED, join(store), args="{}", key="old").id
+        assert store.set_arguments(id, "{}", "[]", "new", "acme")
+        assert (found(store, key="old"), found(store, key="new")) == ([], [id])
+        change(store, Transition.RETRY, id)
+        assert [each.existed for each in store.insert([new(key="old"), new(key="new")], NOW)] == [False, True]
+        assert row(store, id).fair == "acme"
 
     def test_by_the_stores_own_clock_now_is_now(self, store: Store) -> None:
         id = queued(store, delay=1_000_000 * MINUTE)

@@ -14,13 +14,13 @@ from msgspec.structs import replace
 
 from rota._utils.formats import plural
 from rota._utils.ids import is_id
-from rota.admin.arguments import edited_payload, fields_of_job, retry_edited
+from rota.admin.arguments import edited_job, fields_of_job, retry_edited
 from rota.admin.audit import PAST_TENSE
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.dependencies.followers import cancelled_again, cancelled_followers
-from rota.admin.jobs import where
 from rota.admin.records import step_record
 from rota.admin.search import Search, all_matches
+from rota.admin.selection import can_change, changeable
 from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.admin.steps.waits import steps_of
 from rota.app import Rota
@@ -30,14 +30,14 @@ from rota.cli.commands.jobs.bulk import (
     json_if_stopped,
     preview_followers,
     print_json,
-    report_stranded,
+    report_side_effects,
     running,
+    show_effects,
 )
 from rota.cli.commands.jobs.filters import (
     filter_options,
     filter_options_with,
     given_filters,
-    needs_search,
     resolve_id,
     search_of,
 )
@@ -45,18 +45,9 @@ from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
 from rota.cli.params import duration, timestamp
-from rota.model import FINAL, TRANSITIONS, UNFINISHED, Changed, JobRow, State, Transition
-from rota.model.states import WAITING
+from rota.model import FINAL, TRANSITIONS, Changed, JobRow, State, Transition
 from rota.rules.options import EDIT_FINISHED, edit_of
 from rota.stores.previews import previews
-
-_DEFAULT_STATES: dict[Transition, tuple[State, ...]] = {
-    Transition.RETRY: (State.FAILED,),
-    Transition.CANCEL: UNFINISHED,
-    Transition.DELETE: tuple(state for state in State if state is not State.RUNNING),
-    Transition.EDIT: tuple(state for state in State if state in TRANSITIONS[Transition.EDIT]),
-}
-"""The states that a filter matches when `--status` is not given."""
 
 
 def add_to(group: click.Group) -> None:
@@ -87,7 +78,11 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.option("--keep-signals", is_flag=True, help="With --from-step, keep the signals that the forgotten steps received.")
 @click.option("--fresh", is_flag=True, help="Drop all the jobs' saved steps, so that every step runs again.")
 @click.option(
-    "--set", "texts", multiple=True, metavar="NAME=VALUE", help="Change an argument of one failed job first. Can be repeated."
+    "--set",
+    "texts",
+    multiple=True,
+    metavar="NAME=VALUE",
+    help="Change an argument of one failed job first. NAME= removes it. Can be repeated.",
 )
 @click.option("--keep-steps", is_flag=True, help="With --set, keep the steps that were saved with the old arguments.")
 @filter_options
@@ -149,31 +144,38 @@ def _retry_one(
         raise click.UsageError("--set takes NAME=VALUE, once for each name")
     app = open_existing_app(ctx)
     job = app.get(resolve_id(app, ids[0])).row
-    args = _edited(app, job, values) if values else None
+    edited = _edited(app, job, values) if values else None
     if fresh is None and from_step is None and steps_of(app.store, job)[0]:
         raise click.UsageError(
             "the job has steps that were saved with its old arguments: "
             "pass --from-step NAME to run NAME and all later steps again, or else --fresh or --keep-steps"
         )
+    for name in (name for name, value in values.items() if not value):
+        echo(f"--set {name}= removes the argument {name!r}; for empty text, pass --set '{name}=\"\"'", err=True)
+        if not (yes or dry_run):
+            confirm(f"Retry job {job.id} without {name!r}?")
     if from_step is not None and dry_run:
         preview_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals, as_json=as_json)
         return
     if from_step is not None and not yes:
         confirm_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals)
     change = Change(Transition.RETRY, followers=followers, from_step=from_step, keep_signals=keep_signals)
-    if dry_run or args is None:
+    if dry_run or edited is None:
         change_by_ids(ctx, app, change, [job.id], dry_run, as_json)
         return
     with running(app, change, 1, action="edit") as bulk:
-        changed = retry_edited(bulk, job, args, list(values), fresh=fresh)
+        changed = retry_edited(bulk, job, edited, list(values), fresh=fresh)
         _report(app, bulk, [changed, *bulk.revived], as_json)
 
 
-def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> str:
+def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> JobRow:
     task, redactor = app.tasks.get(job.task), app._redactor()
-    if task is None and (unknown := values.keys() - {field.name for field in fields_of_job(job, None, redactor)}):
+    texts = {field.name: field.text for field in fields_of_job(job, task, redactor)}
+    if task is None and (unknown := values.keys() - texts.keys()):
         raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
-    return edited_payload(app, job, redactor, values)
+    if empty := [name for name, value in values.items() if not (value or texts.get(name))]:
+        raise click.UsageError(f"--set {empty[0]}= has no value, and names no argument that can be removed: pass a value")
+    return edited_job(app, job, redactor, values)
 
 
 @click.command(short_help="Cancel unfinished jobs.")
@@ -274,20 +276,13 @@ def _change(
     if ids:
         change_by_ids(ctx, app, change, [resolve_id(app, id) for id in ids], dry_run, as_json)
         return
-    # Like the buttons of a row of failures, a delete of a group or a period spares the jobs that will still be retried.
-    is_group = filters["error_group"] or filters["failed_since"] or filters["failed_before"]
-    is_deleted_group = is_group and change.transition is Transition.DELETE and not filters["failing"]
-    unsuccessful = (State.FAILED,) if is_deleted_group else (*WAITING, State.FAILED)
-    by_failure = filters["failing"] or is_group
-    failing = [state for state in unsuccessful if by_failure and state in TRANSITIONS[change.transition]]
-    awaiting = [State.SCHEDULED] if filters["awaiting_signal"] or filters["signal"] else []
-    states = filters["status"] or failing or awaiting or _DEFAULT_STATES[change.transition]
-    filters["status"] = where(states, filters["queue"], filters["task"], filters["key"]).states
-    if change.transition is Transition.EDIT and FINAL.issuperset(filters["status"]):
-        echo(f"a finished job cannot be edited: {EDIT_FINISHED}", err=True)
-    _check_not_paged(ctx, app, search_of(app, filters))
-    options = BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json, needs_search(filters))
-    bulk_change(app, change, search_of(app, filters, stranded=stranded), options)
+    search = search_of(app, filters, stranded=stranded)
+    if change.transition is Transition.RETRY and not search.filter.states:
+        search = replace(search, states=[State.FAILED])
+    if change.transition is Transition.EDIT and FINAL.issuperset(search.filter.states or State):
+        raise click.UsageError(f"a finished job cannot be edited: {EDIT_FINISHED}")
+    _check_not_paged(ctx, app, changeable(search, change.transition))
+    bulk_change(app, change, search, BulkOptions(yes, dry_run, before and resolve_id(app, before), as_json))
 
 
 def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
@@ -329,16 +324,17 @@ def _report(app: Rota, bulk: BulkChange, results: list[Changed], as_json: bool) 
         causes = cancelled_again(app._callers_store, results)
         for each in results:
             echo(f"{each.id}  {_describe_result(transition, each, causes.get(each.id))}", err=_refused(transition, each))
-    report_stranded(bulk, as_json)
+    report_side_effects(bulk, as_json)
 
 
 def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool) -> None:
-    states = {row.id: row.state for row in previews(app._callers_store).get([id for id in ids if is_id(id)])}
+    transition, rows = change.transition, previews(app._callers_store).get([id for id in ids if is_id(id)])
+    states = {row.id: row.state for row in rows}
+    allowed = {row.id: row for row in rows if can_change(transition, row)}
+    show_effects(app, change, list(allowed.values()))
     if change.followers:
-        preview_followers(app, states, as_json)
+        preview_followers(app, {id: states[id] for id in allowed}, as_json)
         return
-    transition = change.transition
-    allowed = [id for id in ids if id in states and states[id] in TRANSITIONS[transition]]
     if as_json:
         counts = {state.value: sum(1 for id in allowed if states[id] is state) for state in State}
         write_json({"dry_run": True, "jobs": counts, "total": len(allowed)})

@@ -15,7 +15,7 @@ from rota._utils.durations import format_duration
 from rota._utils.formats import elapsed, plural
 from rota.admin.audit import records_of_job
 from rota.admin.batches import last_call
-from rota.admin.jobs import find, where
+from rota.admin.jobs import filter_by, find
 from rota.admin.keys import key_of
 from rota.admin.messages.inbox import Unread, unread_of
 from rota.admin.messages.signal_waits import WaitGroup, all_waits, read_waits
@@ -139,7 +139,7 @@ def jobs(
         app._callers_store if as_json or as_csv else previews(app._callers_store),
         before and resolve_id(app, before),
     )
-    which = where(filters["status"], filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
+    which = filter_by(filters["status"] or None, filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
     rows = find(store, which, limit, None if next_first else before, app._queues())
     if not next_first and (needs_search(filters) or oldest_first):
         wanted = search_of(app, filters)

@@ -13,9 +13,15 @@ local function edit(id, job)
   local due = run_at
   if not due and delay then due = now + delay end
   local waiting = Links.is_waiting(job)
+  local old_due = job[DUE]
+  if waiting then old_due = job[NOT_BEFORE] or job[CREATED] end
   if due then job[NOT_BEFORE] = nil end
   if due and due > now then due = due + Batches.wait_of(id, job) end -- an item waits for its batch after the given time
   unindex_job(id, job)
+  -- A postponed job keeps the time between its due time and its expiry.
+  if job[EXPIRES] and due and due > math.max(now, old_due) then
+    job[EXPIRES] = math.min(due + (job[EXPIRES] - old_due), NEVER)
+  end
   if priority then job[PRIORITY] = priority end
   if queue then job[QUEUE] = queue end
   if due then job[DUE], job[EXACT] = due, exact end
