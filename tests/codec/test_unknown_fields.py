@@ -144,7 +144,7 @@ def test_a_recursive_type_is_checked_at_any_depth(kind, level):
 def test_an_edit_is_checked_only_in_its_changed_arguments():
     def ship(*to: Address, back: Address, **more: Unpack[Entries]): ...
 
-    stored = '{"*":[{"gone":1}],"back":{"gone":1}}'
-    Signature(ship).validate('{"*":[{"gone":1}],"back":{"gone":1},"floor":1}', stored)
+    stored = '{"*":[{"gone":1}],"back":{"gone":1},"old":1}'
+    Signature(ship).validate('{"*":[{"gone":1}],"back":{"gone":1},"old":1,"floor":1}', stored)
     with pytest.raises(ArgumentsError, match=r"ship: back: Address\(floor, label\) has no field 'gone': correct or remove it"):
         Signature(ship).validate('{"*":[{"gone":1}],"back":{"gone":2}}', stored)

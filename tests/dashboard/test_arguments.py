@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
+from dataclasses import dataclass
 from decimal import Decimal
 from typing import Any
 
@@ -119,6 +120,21 @@ def test_a_refused_retry_leaves_the_arguments_alone(memory: Rota) -> None:
     task.enqueue(1)
     assert "an unfinished job has its unique key" in text(edit(client_of(memory), job, by="2"))
     assert (job.refresh().row.args, states(job)) == ('{"by":0}', ["failed"])
+
+
+@dataclass
+class Address:
+    floor: int = 0
+
+
+def test_an_unknown_field_is_refused_only_in_a_typed_argument(memory: Rota) -> None:
+    @memory.task(name="ship")
+    def ship(to: Address, copies: int = 1) -> None: ...
+
+    job, client = cancelled(memory.send("ship", {"gone": 1})), client_of(memory)
+    assert "has no field 'flor'" in text(post(client, "/jobs/new", {"task": "ship", "arg-to": '{"flor": 3}'}))
+    assert "has no field 'flor'" in text(edit(client, job, to='{"flor": 3}'))
+    assert "retried the job" in text(edit(client, job, copies="2"))
 
 
 def billing(app: Rota, **options: Any) -> Any:

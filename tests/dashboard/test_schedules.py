@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from dataclasses import dataclass
 from datetime import UTC, datetime
 
 import pytest
@@ -148,3 +149,19 @@ def test_a_computed_key_follows_the_edited_arguments(app: Rota) -> None:
     app.task(name="poll", key=lambda feed: f"feed:{feed}")(lambda feed: None).save_schedule("@daily", 7)
     post(client_of(app), "/schedules/edit", {"task": "poll", "name": "default", "when": "@daily", "args": "[8]"})
     assert app.schedules()[0].job.key == "feed:8"
+
+
+@dataclass
+class Address:
+    floor: int = 0
+
+
+def test_an_unknown_field_is_refused_only_in_a_typed_argument(app: Rota) -> None:
+    @app.task(name="ship")
+    def ship(to: Address, copies: int = 1) -> None: ...
+
+    app.named("ship").save_schedule("@daily", to={"gone": 1})
+    client, form = client_of(app), {"task": "ship", "name": "default", "when": "@daily", "args": '{"to": {"flor": 3}}'}
+    assert "has no field 'flor'" in text(post(client, "/schedules/edit", form | {"new": "1", "name": "other"}))
+    assert "has no field 'flor'" in text(post(client, "/schedules/edit", form))
+    assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"args": '{"to": {"gone": 1}, "copies": 2}'}))

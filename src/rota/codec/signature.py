@@ -151,8 +151,8 @@ class Signature:
         args, kwargs = split_payload(text, lambda slot: None)
         old_args, old_kwargs = split_payload(stored, lambda slot: None)
         args = [None if old_args[index : index + 1] == [raw] else raw for index, raw in enumerate(args)]
-        kwargs = {name: None if old_kwargs.get(name) == raw else raw for name, raw in kwargs.items()}
-        for name, value in self._bind(schema, tuple(args), kwargs).items():
+        kwargs = {name: raw for name, raw in kwargs.items() if old_kwargs.get(name) != raw}
+        for name, value in schema.signature.bind_partial(*args, **kwargs).arguments.items():
             self.check_fields(name, encode_json(value))
         return call
 
