@@ -113,7 +113,7 @@ def test_all_that_wait_are_edited_in_steps(app: Rota) -> None:
     done.cancel()
     told: list[Step] = []
     changed = app.edit_all(where(task="t"), told.append, queue="mail")
-    assert [len(step.changed) for step in told] == [BATCH_SIZE - 1, 4]
+    assert [len(step.changed) for step in told] == [BATCH_SIZE, 3]
     assert len(changed) == many
     assert [queue.states[State.QUEUED] for queue in app.queues() if queue.name == "mail"] == [many]
     assert done.refresh().queue == "default"

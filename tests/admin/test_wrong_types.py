@@ -59,6 +59,6 @@ def test_one_id_instead_of_a_list(shop: Any) -> None:
 
 def test_any_iterable_is_accepted(shop: Any) -> None:
     job = shop.send("noop")
-    assert shop.jobs(status={"queued"}) == shop.jobs(status=iter(["queued"])) == shop.jobs(status=()) == [job]
+    assert shop.jobs(status={"queued"}) == shop.jobs(status=iter(["queued"])) == [job]
     assert [each.after for each in shop.change("cancel", iter([job.id]))] == [State.CANCELLED]
     assert len(shop.change_all("delete", where("cancelled"))) == 1

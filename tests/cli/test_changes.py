@@ -251,9 +251,9 @@ def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
     monkeypatch.setattr("click.confirm", answer)
     said = call("jobs", "retry", "--status", "failed", "--status", "cancelled")
     assert said.splitlines() == [
-        "retried 2 of 3 jobs",
-        "  1 skipped: they changed state, are running, or another unfinished job has their unique key",
-        "  1 fewer than were counted: they changed state or were enqueued after the command began",
+        "retried 2 of 4 jobs",
+        "  1 skipped: they changed state, or another unfinished job has their unique key",
+        "  1 fewer than were counted: they have run or changed since",
     ]
 
 

@@ -13,6 +13,7 @@ import pytest
 
 from cli.conftest import Call, Shop, environment, run
 from rota import Rota, State
+from rota.admin import retention
 from rota.model import TransferLock
 
 pytestmark = pytest.mark.slow
@@ -85,15 +86,15 @@ def test_purge_deletes_what_is_old_enough(shop: Shop, call: Call) -> None:
 def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
     shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    look = Rota.purgeable
+    look = retention.prunable
     shop.app.purge(succeeded=0)
 
-    def meanwhile(app: Rota, **keep: Any) -> dict[State, int]:
-        found = look(app, **keep)
+    def meanwhile(*args: Any) -> dict[State, int]:
+        found = look(*args)
         shop.app.drain()
         return found
 
-    monkeypatch.setattr(Rota, "purgeable", meanwhile)
+    monkeypatch.setattr(retention, "prunable", meanwhile)
     assert "no finished job is old enough" in call("purge", "--succeeded", "0")
     assert shop.waiting.refresh().status is State.SUCCEEDED
 

@@ -149,7 +149,8 @@ def routes(shop: Shop) -> Iterator[tuple[str, str]]:
             path = re.sub("{name.*}", "sync", route.replace("{id}", id))
             call = {"kwargs": shop.arguments}
             body = {"name": "note", "job": call} if route.endswith("/messages") else call
-            response = client.request(method, path, json=body if method == "POST" else None)
+            has_body = method == "POST" and not route.endswith(("/cancel", "/retry"))
+            response = client.request(method, path, json=body if has_body else None)
             assert response.status_code < 300 or response.status_code == 409, f"{route}: {response.text}"
             yield f"{method} {route}", response.text
 

@@ -79,7 +79,8 @@ def app(tmp_path: Path, sqlite_tables: Path) -> Iterator[Rota]:
 
 def send(app: Rota, rows: str | bytes, *args: str, status: int = 0, **options: Any) -> Result:
     target = Target(loader=lambda: make_app(app.url, **options))
-    result = CliRunner().invoke(rota, ["send", "--from", "-", *args], input=rows, obj=target)
+    source = [] if "--from" in args else ["--from", "-"]
+    result = CliRunner().invoke(rota, ["send", *source, *args], input=rows, obj=target)
     assert result.exit_code == status, f"{result.output}\n{result.exception!r}"
     return result
 

@@ -23,11 +23,11 @@ def test_an_empty_status_does_not_select_every_job(shop: Shop, call: Call) -> No
     call("jobs", "--status", "", status=2)
 
 
-def test_a_repeated_option_with_one_value_is_warned_about(shop: Shop, call: Call) -> None:
+def test_a_repeated_option_with_one_value_is_refused(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "retry", "--queue", "mail", "--queue=bills", "--status", "failed", "--dry-run")
-    assert result.exit_code == 0
-    assert "warning: --queue takes one value but is repeated; only the last is used" in result.output
-    assert "warning" not in call.result("jobs", "--status", "failed", "--status", "queued", "--json", "--json").output
+    assert (result.exit_code, "--queue takes one value but is repeated" in result.output) == (2, True)
+    assert "both before and after" in call.result("jobs", "--queue", "mail", "retry", "--queue", "bills", "--yes").output
+    call("jobs", "--status", "failed", "--status", "queued", "--json", "--json")
 
 
 def test_defaults_from_settings_need_not_be_text(url: str) -> None:

@@ -102,10 +102,10 @@ def matching(
     store: Store, search: Search, before: str | None, now: Micros | None, redactor: Redactor, queues: Iterable[str] = ()
 ) -> Iterator[JobRow]:
     """Yield every matching job, newest first. Raises `ConfigError` for a queue that neither the store nor `queues` has."""
-    if search.is_plain:
-        return jobs.find_all(store, search.filter, before, queues)
     if search.queue is not None:
         jobs.find(store, Filter(queue=search.queue), 1, None, queues)
+    if search.is_plain:
+        return jobs.find_all(store, search.filter, before, [search.queue or ""])
     return all_matches(previews(store), search, before=before, now=now, redactor=redactor)
 
 

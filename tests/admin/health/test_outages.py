@@ -33,3 +33,10 @@ def test_retried_attempts_are_not_put_down_to_the_error_of_a_failed_job(retried)
     failed = [FailedJob("1", "pay", "default", NOW - SECOND, "OSError", "HTTP 410")]
     problem = failing_task(health(Activity(succeeded=5, failed=1, retried=retried), failed), Usual(), NOW)
     assert problem.text.endswith("For example: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410")
+
+
+def test_the_retry_of_an_outage_takes_no_job_that_was_abandoned_before_it():
+    abandoned = FailedJob("old", "pay", "default", NOW - 1_800 * SECOND, "rota.signals.Abandon", "stolen")
+    failed = [FailedJob(str(number), "pay", "default", NOW - SECOND, "OSError", "") for number in range(MAX_FAILURES)]
+    found = health(Activity(succeeded=600, failed=400), [*failed, abandoned], streak=Streak("pay", "default", 0, NOW, NOW))
+    assert abandoned.failed_at <= failing_task(found, Usual(), NOW).failed_since <= NOW - SECOND

@@ -82,7 +82,8 @@ class Supervised:
             "PYTHONPATH": str(TESTS),
             "PWD": str(folder),
         } | more
-        command = [*before, sys.executable, "-m", module, "worker", "--app", app, "--lease", "5s", "--poll", "1s", *options]
+        defaults = [word for pair in (("--lease", "5s"), ("--poll", "1s")) if pair[0] not in options for word in pair]
+        command = [*before, sys.executable, "-m", module, "worker", "--app", app, *defaults, *options]
         with self._log.open("ab") as output:
             self._process = (subprocess if cold else warm).Popen(
                 command, cwd=folder, env=environment, stdout=output, stderr=output

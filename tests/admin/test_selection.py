@@ -1,0 +1,142 @@
+"""A change takes the jobs that were asked for and, after a question, only those that were counted."""
+
+import pytest
+from click.testing import CliRunner
+
+from dashboard.shop import client_of, submit, text
+from rota import Abandon, ConfigError, Transition
+from rota.admin import Search, where
+from rota.cli.group import rota
+from rota.cli.loader.options import Target
+from support.app_helpers import states
+
+
+@pytest.fixture
+def app(clocked, monkeypatch):
+    @clocked.task(name="charge")
+    def charge(tenant="acme"):
+        raise Abandon("declined")
+
+    monkeypatch.setattr(clocked, "close", lambda: None)  # a command closes its app
+    yield clocked
+    monkeypatch.undo()
+
+
+def fail(app):
+    job = app.send("charge")
+    app.drain()
+    return job
+
+
+def run(app, *args):
+    return CliRunner().invoke(rota, list(args), obj=Target(loader=lambda: app)).output
+
+
+@pytest.fixture(params=["command", "dashboard"])
+def confirm(request, app, clock, monkeypatch):
+    """Ask for a change of all jobs in a state, call `meanwhile`, and answer yes. Returns what the operator then reads."""
+
+    def confirm(action, state, meanwhile):
+        def answer(*_, **__):
+            clock.forward(1)
+            meanwhile()
+            clock.forward(1)
+            return True
+
+        if request.param == "command":
+            monkeypatch.setattr("click.confirm", answer)
+            return run(app, "jobs", action, *(["--status", state] if state else ["--queue", "default"]))
+        client = client_of(app)
+        page = client.get(f"/jobs/change?action={action}&scope=all&queue=default&state={state}")
+        answer()
+        return text(submit(client, page))
+
+    return confirm
+
+
+@pytest.mark.all_stores
+def test_a_job_that_fails_after_the_count_is_spared(app, confirm):
+    fail(app)
+    late = app.send("charge")
+    assert "1 job spared" in confirm("delete", "failed", app.drain)
+    assert app.jobs() == [late]
+
+
+def test_a_retry_that_a_colleague_has_confirmed_too_runs_once(app, confirm):
+    job = fail(app)
+    confirm("retry", "failed", lambda: (job.retry(), app.drain()))
+    assert states(job) == ["failed"]
+
+
+def test_a_job_that_a_colleague_moves_in_is_not_taken(app, confirm):
+    app.send("charge")
+    moved = app.named("charge").using(queue="other").enqueue()
+    said = confirm("cancel", "", lambda: moved.edit(queue="default"))
+    assert "1 job spared" in said or "more jobs match than the 1 that you confirmed" in said.lower()
+    assert states(moved) == ["queued"]
+
+
+def test_a_cancel_of_a_queue_takes_the_jobs_that_ran_and_wait_again(app, confirm):
+    job = app.task(name="flaky", retry="1h")(lambda: 1 / 0).enqueue()
+    confirm("cancel", "", app.drain)
+    assert states(job) == ["cancelled"]
+
+
+def test_a_selected_job_that_has_run_again_is_not_retried(app, clock):
+    job, client = fail(app), client_of(app)
+    page = client.get(f"/jobs/{job.id}")
+    clock.forward(1)
+    job.retry()
+    app.drain()
+    assert "1 job spared" in text(submit(client, page, action="retry"))
+    assert states(job) == ["failed"]
+
+
+def test_a_purge_spares_the_jobs_that_become_old_enough_during_its_question(app, clock, monkeypatch):
+    fail(app)
+    clock.forward(100)
+    young = fail(app)
+    monkeypatch.setattr("click.confirm", lambda *_, **__: clock.forward(100) or True)
+    assert "1 job spared" in run(app, "purge", "--failed", "50")
+    assert app.jobs() == [young]
+
+
+def test_a_command_names_the_followers_that_it_cancels(app):
+    parent = app.send("charge")
+    app.named("mail").using(after=parent).enqueue()
+    for mode in ("--dry-run", "--yes"):
+        assert "1 other job depends on these" in run(app, "jobs", "cancel", "--task", "charge", mode)
+
+
+def test_a_dry_run_counts_only_what_the_change_can_take(app):
+    fail(app)
+    app.send("charge")
+    assert "would cancel 1 job (1 queued)" in run(
+        app, "jobs", "cancel", "--status", "failed", "--status", "queued", "--dry-run"
+    )
+
+
+@pytest.mark.parametrize("which", [Search(fair="acme"), where(fair="acme"), where(search="tenant=acme")])
+def test_python_obeys_every_filter(app, which):
+    _, other = (app.named("charge").using(fair=tenant).enqueue(tenant=tenant) for tenant in ("acme", "globex"))
+    assert len(app.edit_all(which, priority=1)) == len(app.change_all(Transition.DELETE, which)) == 1
+    assert app.jobs() == [other]
+
+
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda app: app.change_all(Transition.DELETE, where([])),
+        lambda app: app.change_all(Transition.DELETE, where(fair=None)),
+        lambda app: app.change_all(Transition.DELETE, where(search="tenant:")),
+        lambda app: app.change_all(Transition.DELETE, Search(query=" ")),
+        lambda app: app.change_all(Transition.RETRY, where()),
+        lambda app: app.stop_workers(None),
+    ],
+)
+def test_a_selection_that_would_widen_is_refused(app, change):
+    done = app.task(name="mail")(lambda: None).enqueue()
+    app.drain()
+    with pytest.raises(ConfigError):
+        change(app)
+    assert states(done) == ["succeeded"]
