@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import sys
+from types import ModuleType
+
 import pytest
 
-from rota import Rota, StoreUnavailable
+from rota import Cron, Rota, StoreUnavailable
 from rota._utils.clock import SECOND
 from rota.admin import audit
 from rota.stores.shared.history import roll_up_pending
@@ -40,6 +43,24 @@ def test_the_audit_log_omits_commands_that_change_nothing_and_search_terms(shop,
     call("limits", "clear", "nothing")
     call("jobs", "retry", "--search", "order=1", "--yes")
     assert described(shop.app) == [("ada", "retried 1 job matching state=failed and a search", 1)]
+
+
+def test_replacing_a_debounced_job_is_reported_and_audited(shop, call, tmp_path, monkeypatch):
+    monkeypatch.setitem(sys.modules, "indexing", module := ModuleType("indexing"))
+    module.app = shop.app
+
+    @shop.app.task(name="index", key=lambda doc: str(doc), replace=True, delay="1h")
+    def index(doc: int) -> None: ...
+
+    index.save_schedule(Cron("@daily"), 1)
+    job = index.enqueue(1)
+    assert "its arguments were replaced" in call.result("schedules", "run", "index", "--app", "indexing:app").stderr
+    assert "replaced the arguments" in shop.app.audit_log(job=job.id)[0].description
+    (rows := tmp_path / "rows.csv").write_text("doc\n1\n2\n")
+    sent = call.json("send", "index", "--from", str(rows), "--app", "indexing:app")
+    assert (sent["enqueued"], sent["replaced"]) == (1, 1)
+    done = f"enqueued 1 job of task 'index' from {rows}; 1 row replaced the arguments of a waiting job"
+    assert described(shop.app)[0] == ("ada", done, 2)
 
 
 def test_an_override_names_its_operator_until_code_replaces_it(shop, call):

@@ -110,7 +110,8 @@ def test_a_size_is_set_and_cleared(call: Call, coded: list[str]) -> None:
     assert call.json("limits")["limits"][0]["set"] == "1/s"
     assert call("limits", "clear", "partner", *coded) == "partner was 1/s and is cleared: the code declares 1/h\n"
     assert call("limits", "clear", "partner") == "partner has no override\n"
-    assert call("limits", "set", "other", "5") == "other is 5 until it is cleared; pass --app to see the declared size\n"
+    assert call("limits", "set", "other", "5").startswith("stored 5 for other, but workers ignore")
+    assert "5 (may be ignored)" in call("limits")
 
 
 @pytest.mark.parametrize(("name", "size", "said"), [("partner", "5", "is a rate"), ("partnr", "5/s", "no limit is named")])

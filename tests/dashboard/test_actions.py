@@ -13,6 +13,7 @@ from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, listed, post, s
 from rota import Limit, Rota
 from rota.admin import search
 from rota.dashboard.views import bulk
+from rota.rules.limits.sizes import read_size
 from support.app_helpers import states
 
 pytestmark = pytest.mark.all_stores
@@ -94,6 +95,15 @@ def test_an_incomplete_count_reports_that_and_can_go_on(memory: Rota, monkeypatc
     page = client.get("/jobs/change?action=delete&scope=all&q=ada")
     assert "Delete at least 10 jobs?" in text(page)
     assert "Delete 15 jobs?" in text(follow(client, page, "Keep counting"))
+
+
+def test_an_override_that_workers_ignore_is_not_shown_as_in_force(shop: Shop, client: Client) -> None:
+    shop.app.store.set_limit("exports", read_size("10/m"))
+    shop.app.store.set_limit("gone", read_size("3"))
+    page = text(post(client, "/limits/override", {"name": "gone", "size": "4"}))
+    assert "Stored the override, but workers ignore" in page
+    assert ("exports 1 at once" in page, "Override 10/m, ignored" in page) == (True, True)
+    assert "gone Override 4, may be ignored" in page
 
 
 def test_queues_limits_and_schedules_are_changed(shop: Shop, client: Client, caplog: pytest.LogCaptureFixture) -> None:

@@ -12,7 +12,7 @@ import pytest
 from werkzeug.test import Client, TestResponse
 
 from dashboard.shop import client_of, elements, post, text
-from rota import Job, Limit, Rota, current_job
+from rota import Cron, Job, Limit, Rota, current_job
 from support.app_helpers import states
 
 pytestmark = pytest.mark.slow
@@ -69,6 +69,20 @@ def test_a_job_is_enqueued_from_its_signature(memory: Rota, caplog: pytest.LogCa
     assert ("user 'ada'" in caplog.text, "hunter2" in caplog.text) == (True, False)
     memory.drain()
     assert repr(calls) == repr([(7, "10115", Decimal("19.90"), ("a",), True, "hunter2")])
+
+
+@pytest.mark.parametrize(
+    ("path", "form"), [("/jobs/new", {"arg-body": "new"}), ("/schedules/run", {"name": "nightly"})], ids=["enqueue", "run now"]
+)
+def test_replacing_a_debounced_job_is_reported_and_audited(memory: Rota, path: str, form: dict[str, str]) -> None:
+    @memory.task(name="index", key=lambda doc: str(doc), replace=True, delay="1h")
+    def index(body: str, doc: int = 1) -> None: ...
+
+    index.save_schedule(Cron("@daily", name="nightly"), "new")
+    job = index.enqueue("old")
+    assert "Replaced the arguments" in text(post(client_of(memory), path, form | {"task": "index"}))
+    assert "new" in job.refresh().row.args
+    assert ["replaced" in each.description for each in memory.audit_log(job=job.id)] == [True]
 
 
 def test_a_failed_job_is_retried_with_other_arguments_and_its_secrets(app: Rota) -> None:

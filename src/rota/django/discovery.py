@@ -166,11 +166,14 @@ def add_schedule(config: Config, name: str, task: Task[..., Any, Any]) -> None:
 
 def _timing(name: str, entry: Mapping[str, Any]) -> Timing:
     options = {option: entry[option] for option in ("catch_up", "start", "until") if option in entry}
+    zone = entry.get("zone")
     if "every" in entry:
         if "cron" in entry:
             raise ConfigError("'every' and 'cron' cannot be combined: omit one of them")
-        return Every(entry["every"], zone=entry.get("zone") or "UTC", name=name, **options)
-    when, zone = entry.get("cron", ""), entry.get("zone") or settings.TIME_ZONE or "UTC"
+        return Every(entry["every"], zone="UTC" if zone is None else zone, name=name, **options)
+    when = entry.get("cron", "")
+    if zone is None:
+        zone = settings.TIME_ZONE or "UTC"
     if options.keys() & {"start", "until"}:
         return Cron(when, zone=zone, name=name, **options)
     return timing_of(when, zone=zone, name=name, **options)

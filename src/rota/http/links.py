@@ -16,7 +16,7 @@ from uuid import UUID
 
 import msgspec
 
-from rota._utils.clock import SECOND, to_duration
+from rota._utils.clock import SECOND, to_time_left
 from rota._utils.ids import id_text, is_id
 from rota.errors import ConfigError
 from rota.http.problems import HttpError
@@ -95,7 +95,7 @@ class Links:
         id = job.id if isinstance(job, Job) else id_text(job)
         if not is_id(id):
             raise ConfigError(f"job={job!r}: pass a job or its id")
-        if (duration := to_duration(expires, "expires")) <= 0:
+        if (duration := to_time_left(expires, "expires")) <= 0:
             raise ConfigError(f"expires={expires!r}: pass how long the link is valid, such as '1h'")
         terms = f"{math.ceil(time.time() + duration / SECOND)}.{base64.urlsafe_b64encode(value).decode().rstrip('=')}"
         return f"{self._url}/v1/jobs/{id}{path}?{PARAMETER}={terms}.{_sign(self._keys[0], id, signal, terms)}"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
+from rota._utils.clock import SECOND, UNIX_TIMES
 from rota._utils.durations import UNITS
 from rota.codec.json_schema import Schema
 from rota.http.enqueue import MAX_CALLS
@@ -16,6 +17,7 @@ _NUMBER = r"[0-9]+(\.[0-9]+)?"
 _ISO = "P[0-9]+D|PT([0-9]+H)?([0-9]+M)?[0-9]+S|PT([0-9]+H)?[0-9]+M|PT[0-9]+H"
 _SPAN = TEXT | {"pattern": f"^({_NUMBER}|({_NUMBER} ?({'|'.join(UNITS)}) ?)+|{_ISO})$"}
 _SECONDS, _NULL = NUMBER | {"minimum": 0}, {"type": "null"}
+_NO_UNIX_TIME = {"maximum": UNIX_TIMES // SECOND}
 _POSITIVE = [NUMBER | {"minimum": 1e-6}, _SPAN | {"not": {"pattern": "^[^1-9]*$"}}]
 
 OPTIONS: dict[str, Schema] = {
@@ -24,9 +26,9 @@ OPTIONS: dict[str, Schema] = {
     "delay": {"anyOf": [_SECONDS, _SPAN, _NULL]},
     "run_at": nullable(TIME),
     "key": nullable(NAME),
-    "key_until": {"anyOf": [_SECONDS, _SPAN, TEXT | {"pattern": "^(finished|started|forever)$"}, _NULL]},
+    "key_until": {"anyOf": [_SECONDS, _SPAN, TEXT | {"pattern": "^(finished|started|forever)$"}, _NULL]} | _NO_UNIX_TIME,
     "max_attempts": nullable(INTEGER | {"minimum": 1, "maximum": MAX_INT32}),
-    "expires": {"anyOf": [*_POSITIVE, TIME, _NULL]},
+    "expires": {"anyOf": [*_POSITIVE, TIME, _NULL]} | _NO_UNIX_TIME,
     "replace": nullable(BOOLEAN),
     "max_delay": {"anyOf": [_SECONDS, _SPAN, _NULL]},
     "after": {"anyOf": [ID, array(ID) | {"maxItems": MAX_CALLS}, _NULL]},

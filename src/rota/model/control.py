@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from datetime import timedelta
 from types import FrameType
+from typing import Any
 
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import SECOND, Micros, to_delay
@@ -35,6 +36,10 @@ class JobControl(Exception):
     def __init__(self, *args: object) -> None:
         super().__init__(*args)
         announce(self)
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        # By default, a copy is made by calling the class with `args`, which has the message and not the parameters.
+        return type(self).__new__, (type(self), *self.args), vars(self)
 
 
 class Retry(JobControl):

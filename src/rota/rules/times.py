@@ -107,6 +107,8 @@ def zone_name(zone: str | tzinfo) -> str:
     if not isinstance(given, str):
         raise ConfigError(f"zone={brief(zone)} is not a named time zone: pass a name such as 'Europe/Berlin', or a ZoneInfo")
     name = trim(given)
+    if not name:
+        raise ConfigError(f"zone={brief(zone)} is empty: pass a name such as 'Europe/Berlin' or 'UTC'")
     if name.upper() in ("UTC", "Z"):
         return "UTC"
     # Where file names ignore case, any spelling loads, but only the exact one would load on other machines.

@@ -8,6 +8,8 @@ from typing import Any
 import pytest
 
 from rota import ConfigError, Limit, Rota, State
+from rota.admin.limits import list_limits, set_size
+from rota.rules.limits.sizes import read_size
 from support.app_helpers import admitted
 from support.apps import Clock
 from support.patience import PATIENCE
@@ -61,10 +63,40 @@ def test_set_limit_refuses_an_unknown_limit_or_an_invalid_size(app: Rota, name: 
     assert app.store.overrides() == {}
 
 
-def test_an_app_without_limits_may_set_those_of_others(app: Rota) -> None:
+@pytest.mark.parametrize(
+    ("option", "right", "wrong"), [({"rate": "1/h"}, "5/m", "5"), ({"concurrency": 1}, "5", "5/m")], ids=["rate", "concurrency"]
+)
+def test_without_the_code_the_store_shows_the_kind_of_a_limit(app: Rota, option: Any, right: str, wrong: str) -> None:
+    task = app.task(name="call", **option)(lambda: None)
+    name = task.limits[0].name
+    with app.beside():
+        task.enqueue().wait(PATIENCE)
+        with pytest.raises(ConfigError, match="pass a size of that kind"):
+            set_size(app.store, None, name, wrong, None)
+        assert set_size(app.store, None, name, right, None)[1] is None
+        assert [each.size for each in list_limits(app.store, None, None)] == [right]
+        app.store.set_limit(name, read_size(wrong))
+        assert [(each.set, each.size) for each in list_limits(app.store, None, None)] == [(wrong, None)]
+
+
+def test_a_job_that_started_under_a_concurrency_limit_does_not_make_it_a_rate(app: Rota) -> None:
+    app.task(name="build", concurrency=1)(lambda: None).enqueue()
+    admitted(app, slots=1)
+    assert [row.started_at for row in app.store.rooms()] == [None]
+
+
+def test_without_the_code_a_key_of_a_limit_without_keys_is_refused(app: Rota) -> None:
+    app.task(name="call", rate="1/h")(lambda: None).enqueue()
+    app.drain()
+    with pytest.raises(ConfigError, match="have no keys"):
+        set_size(app.store, None, "rate of call", "5/m", None, '"acme"')
+
+
+def test_an_override_that_cannot_be_checked_is_not_reported_as_in_force(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     app.set_limit("partner", "5/m")
+    assert "workers ignore the size 5/m unless their code has a rate named 'partner'" in caplog.text
     [room] = app.limits()
-    assert (room.name, room.size, room.declared, room.tasks, room.full) == ("partner", "5/m", None, [], False)
+    assert (room.name, room.set, room.size, room.declared, room.tasks, room.full) == ("partner", "5/m", None, None, [], False)
     app.set_limit("partner", None)
     assert app.limits() == []
 

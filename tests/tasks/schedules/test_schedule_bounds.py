@@ -129,6 +129,8 @@ def test_an_edit_keeps_the_bounds_that_it_does_not_name(jobs_db):
     assert cron("edit", "--every", "14d", "--zone", "Asia/Tokyo", *bounds[:2]) == "@every 14d in Asia/Tokyo from 2040-01-01"
     assert cron("edit", *bounds[2:]) == "@every 14d in Asia/Tokyo from 2040-01-01 until 2041-01-01"
     assert cron("edit", "--every", "7d") == "@every 7d in Asia/Tokyo from 2040-01-01 until 2041-01-01"
+    with pytest.raises(AssertionError, match="zone='' is empty"):
+        cron("edit", "--zone", "")
     assert cron("edit", "--zone", "Asia/Seoul") == "@every 7d in Asia/Seoul from 2040-01-01 until 2041-01-01"
     assert cron("edit", "--every", "90min") == "@every 1h30min from 2040-01-01 until 2041-01-01"
     assert cron("edit", "--cron", "@daily", "--zone", "Asia/Tokyo") == "0 0 * * * from 2040-01-01 until 2041-01-01"

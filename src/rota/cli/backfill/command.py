@@ -57,13 +57,15 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
             _enqueue(app, source, run, "stdin" if path == "-" else path, wait)
             new -= run.duplicates
             summary = f"enqueued {plural(new)} of {name}{earlier}"
-            if run.duplicates:
-                summary += f"; {plural(run.duplicates, 'row')} had the key of an existing job"
+            summary += _replacements(run)
+            if dropped := run.duplicates - run.replaced:
+                summary += f"; {plural(dropped, 'row')} had the key of an existing job"
             if wait:
                 echo(summary, err=True)
                 ctx.exit(_wait(app, source, run, as_json))
     if as_json:
-        write_json({"task": name, "rows": source.total, "enqueued": 0 if ctx.params["dry_run"] else new, "skipped": skipped})
+        enqueued, replaced = (0, 0) if ctx.params["dry_run"] else (new, run.replaced)
+        write_json({"task": name, "rows": source.total, "enqueued": enqueued, "replaced": replaced, "skipped": skipped})
     else:
         echo(summary)
 
@@ -94,9 +96,15 @@ def _enqueue(app: Rota, source: Source, run: Run, label: str, wait: bool) -> Non
         try:
             _insert(source, run, guard, wait)
         finally:
-            if count := run.done - skipped:
+            new = run.done - skipped - run.duplicates
+            if new or run.replaced:
+                description = f"enqueued {plural(new)} of task {name!r} from {label}{_replacements(run)}"
                 with guard():
-                    audit(app, "enqueue", f"enqueued {plural(count)} of task {name!r} from {label}", jobs=count)
+                    audit(app, "enqueue", description, jobs=new + run.replaced)
+
+
+def _replacements(run: Run) -> str:
+    return f"; {plural(run.replaced, 'row')} replaced the arguments of a waiting job" if run.replaced else ""
 
 
 def _insert(source: Source, run: Run, guard: Guard, wait: bool) -> None:
@@ -109,11 +117,12 @@ def _insert(source: Source, run: Run, guard: Guard, wait: bool) -> None:
                 handles = task.client.enqueue(jobs, None, (task.name, source.bound._options))
                 run.done += len(jobs)
                 run.is_exact = True
-            for job, handle in zip(jobs, handles, strict=True):
-                is_duplicate = handle.id != job.id
-                run.duplicates += is_duplicate
-                if wait and (is_duplicate or job.replace):
-                    run.sent[job.id] = Sent(handle.id, hash(job.args))
+                for job, handle in zip(jobs, handles, strict=True):
+                    is_duplicate = handle.id != job.id
+                    run.duplicates += is_duplicate
+                    run.replaced += is_duplicate and job.replace
+                    if wait and (is_duplicate or job.replace):
+                        run.sent[job.id] = Sent(handle.id, hash(job.args))
             if source.total > source.chunk:
                 show("enqueued", run.done, source.total)
 

@@ -41,6 +41,8 @@ class Run:
     """Whether no later row can have been enqueued."""
     duplicates: int = 0
     """How many rows of this process found their key taken."""
+    replaced: int = 0
+    """How many of those rows replaced the arguments of the job that had the key."""
     sent: dict[str, Sent] = field(default_factory=dict)
     """With `--wait`, the duplicate and debounced rows of this process, by their `job_id`."""
 

@@ -7,7 +7,7 @@ import click
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits
+from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits, set_size
 from rota.admin.records import limit_record
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -98,10 +98,14 @@ def set_(ctx: click.Context, name: str, size: str, key: str | None) -> None:
     if key is not None:
         _set_key_size(app, name, size, key)
         return
-    app.set_limit(name, size)
-    override = _limit_field(app, name, "set")
-    audit(app, "override", f"set limit {name!r} to {size!r}", subject=limit_subject(name), value=override)
-    echo(f"{name} is {override} until it is cleared{_declared_note(app, name)}")
+    override, warning = set_size(app.store, app._limit_registry, name, size, app.now())
+    audit(app, "override", f"set limit {name!r} to {size!r}", subject=limit_subject(name), value=str(override))
+    if warning:
+        echo(f"stored {override} for {name}, but {warning}" + (f". {HOW_TO_DECLARE}" if app.tasks else ""))
+    else:
+        declared = _limit_field(app, name, "declared")
+        note = f"the code declares {declared}" if declared else "pass its --app to see the declared size"
+        echo(f"{name} is {override} until it is cleared; {note}")
 
 
 @limits.command("clear", short_help="Remove a limit's override.")
@@ -142,11 +146,10 @@ def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
 
 def limit_cells(limit: LimitStatus, now: Micros, redactor: Redactor) -> dict[str, Cell | str]:
     """Return the table cells of a limit or of one of its partitions."""
-    override = (
-        "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} (ignored: wrong kind of limit)"
-    )
+    ignored = "(may be ignored)" if limit.size is None else "(ignored: wrong kind of limit)"
+    override = "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} {ignored}"
     if limit.key_size is not None:
-        override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else "(ignored: wrong kind of limit)")
+        override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else ignored)
     return {
         "limit": Cell(limit.name, bold=True),
         "key": redactor.limit_key(limit.name, limit.key) or "-",
@@ -176,10 +179,3 @@ def _limit_field(app: Rota, name: str, field: str) -> str | None:
     statuses = list_limits(app.store, app._limit_registry, app.now())
     value: str | None = next((getattr(limit, field) for limit in statuses if limit.name == name), None)
     return value
-
-
-def _declared_note(app: Rota, name: str) -> str:
-    declared = _limit_field(app, name, "declared")
-    if declared:
-        return f"; the code declares {declared}"
-    return f"; this app has no such limit. {HOW_TO_DECLARE}" if app.tasks else "; pass --app to see the declared size"

@@ -261,13 +261,15 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
-    job = app.run_schedule(task, name)
-    if job.existed:
+    job, replaced = app._run_schedule(task, name)
+    ran = f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r}"
+    if replaced:
+        audit(app, "run", f"{ran}, which replaced the arguments of job {job.id}", ids=[job.id])
+        echo(f"rota: a waiting job of {task} has the schedule's key, so its arguments were replaced", err=True)
+    elif job.existed:
         echo(f"rota: another job of {task} has the schedule's unique key, so none was added", err=True)
     else:
-        audit(
-            app, "run", f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r} as job {job.id}", ids=[job.id]
-        )
+        audit(app, "run", f"{ran} as job {job.id}", ids=[job.id])
     if wants_json(ctx, as_json):
         write_json(enqueued_record(job))
     else:

@@ -9,7 +9,7 @@ from werkzeug.wrappers import Response
 
 from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import change_key_size, list_limits
+from rota.admin.limits import change_key_size, list_limits, set_size
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
@@ -59,12 +59,13 @@ def override(page: Page) -> Response:
             forms.check_current(form, "the size", "" if current is None else str(current))
         if key:
             return _override_key(page, name, size or None, key)
-        page.app.set_limit(name, size)
+        stored, warning = set_size(page.store, page.app._limit_registry, name, size, page.app.now())
     except ConfigError as error:
         return index(page, str(error))
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}"
-    stored = page.store.overrides().get(name)
     page.audit("override", done, subject=limit_subject(name), value=None if stored is None else str(stored))
+    if warning:
+        return page.redirect("limits", f"Stored the override, but {warning}.", succeeded=False)
     return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")
 
 

@@ -130,7 +130,10 @@ def delete(page: Page) -> Response:
 
 def run(page: Page) -> Response:
     task, name = page.request.form["task"], page.request.form["name"]
-    job = page.app.run_schedule(task, name)
+    job, replaced = page.app._run_schedule(task, name)
+    if replaced:
+        page.audit("run", f"ran schedule {name!r} of task {task!r}, which replaced the arguments of job {job.id}", ids=[job.id])
+        return page.redirect(f"jobs/{job.id}", "Replaced the arguments of this waiting job, which has the schedule's key.")
     if job.existed and not page.store.get([job.id]):
         return page.redirect("schedules", "Nothing was enqueued: an earlier job took the schedule's key.", succeeded=False)
     if job.existed:

@@ -29,7 +29,10 @@ class LimitStatus(Struct, frozen=True):
     set: str | None
     """The run-time override, if any."""
     size: str | None
-    """The effective size: the key's, the override, or else the declared size. One of the wrong kind is ignored."""
+    """The effective size: the key's, the override, or else the declared size. One of the wrong kind is ignored.
+
+    Without the task's code it is `None`, unless a live worker or a recent start shows that the size is of the right kind.
+    """
     running: int
     held: int
     full: bool
@@ -56,12 +59,18 @@ def limit_status(
     now: Micros,
     cost: int | None = None,
     key_size: Size | None = None,
+    kind: type[Size] | None = None,
 ) -> LimitStatus:
     """Combine a stored partition with the declared size and the override of its limit, and with the size of its key.
 
+    `kind` is the kind of limit that the store shows, for one without a declared size.
+
     With a job's `cost`, `opens_at` is when the bucket has that cost. A dearer job may be behind that job, or cancelled.
     """
-    size = key_size or override if declared is None else overridden(overridden(declared, override), key_size)
+    if declared is None:
+        size = next((each for each in (key_size, override) if type(each) is kind), None)
+    else:
+        size = overridden(overridden(declared, override), key_size)
     closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
     opening: Micros | None = closed or now
     usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None)

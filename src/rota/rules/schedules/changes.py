@@ -28,6 +28,7 @@ from rota.rules.schedules.runs import (
     resumed,
     retimed,
 )
+from rota.rules.times import zone_name
 
 
 class ScheduleForm(Struct, frozen=True, kw_only=True):
@@ -58,13 +59,15 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
         until = until or (old_until if self.until is None else self.until)
         catch_up = self.catch_up if self.catch_up is not None else 3600 if old is None else old.catch_up / SECOND
         options: dict[str, Any] = {"name": name, "catch_up": catch_up, "start": start or None, "until": until or None}
-        zone = self.zone or ("UTC" if old is None else old.state.zone)
+        zone = "UTC" if old is None else old.state.zone
+        if self.zone is not None:
+            zone = zone_name(self.zone)
         if (every := interval_and_zone(when)) is None:
             return Cron(when, zone=zone, **options)
         if self.when is not None:
             if when.rstrip().endswith(every[1]):  # the expression names its zone
                 zone = every[1]
-            elif not self.zone and not (start and Every(every[0]).interval % DAY == 0):
+            elif self.zone is None and not (start and Every(every[0]).interval % DAY == 0):
                 zone = "UTC"
         return Every(every[0], zone=zone, **options)
 
