@@ -172,6 +172,15 @@ def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call:
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
+def test_the_arguments_of_a_computed_key_are_not_edited_without_the_code(url: str, call: Call) -> None:
+    with Rota(url) as app:
+        app.task(name="poll", key=lambda feed: f"feed:{feed}")(lambda feed: None).save_schedule("@daily", 7)
+        app.declare()
+    assert "needs the task's code" in call.result("schedules", "edit", "poll", "default", "8").output
+    call("schedules", "edit", "poll", "default", "8", "--key", "feed:8")
+
+
+@pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 def test_an_option_follows_the_task_unless_it_is_given(call: Call, digest: tuple[str, ...]) -> None:
     added = call.json("schedules", "add", "digest", "daily", "7", "--cron", "@daily", "--queue", "slow", *digest)
     assert added["inherited"] == ["priority", "max_attempts", "expires", "fair", "key", "key_until", "replace"]

@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import json
+from dataclasses import dataclass
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
 import pytest
+from click.testing import CliRunner
 
 from cli.conftest import Call, environment, run
 from rota import Rota
+from rota.cli.group import rota
+from rota.cli.loader.options import Target
 from support.workers import eventually, working
 
 pytestmark = pytest.mark.slow
@@ -111,6 +115,23 @@ def test_with_the_app_arguments_are_checked(folder: Path) -> None:
     assert run("send", "shop.greet", "Ada", cwd=folder, env=env).returncode == 0
     meant = run("send", "shop.gret", "Ada", cwd=folder, env=env)
     assert "did you mean shop.greet?" in meant.stderr
+
+
+@dataclass
+class Address:
+    floor: int = 0
+
+
+@pytest.mark.parametrize("more", [(), ("--from", "-")])
+def test_an_unknown_field_is_refused(tmp_path: Path, more: tuple[str, ...]) -> None:
+    with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
+
+        @app.task(name="ship")
+        def ship(to: Address, copies: int = 1) -> None: ...
+
+        command = ["send", "ship", "--kwargs", '{"to": {"flor": 3}}', *more]
+        result = CliRunner().invoke(rota, command, input="copies\n2\n", obj=Target(loader=lambda: app))
+        assert (result.exit_code, "has no field 'flor'" in result.stderr) == (1, True)
 
 
 def test_a_job_is_not_sent_to_a_store_that_ends_with_the_command(folder: Path) -> None:

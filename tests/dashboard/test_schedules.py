@@ -151,6 +151,12 @@ def test_a_computed_key_follows_the_edited_arguments(app: Rota) -> None:
     assert app.schedules()[0].job.key == "feed:8"
 
 
+def test_arguments_whose_key_cannot_be_computed_are_refused(app: Rota) -> None:
+    app.task(name="poll", key=lambda feed: f"feed:{feed['id']}")(lambda feed: None).save_schedule("@daily", {"id": 7})
+    refused = post(client_of(app), "/schedules/edit", {"task": "poll", "name": "default", "when": "@daily", "args": "[{}]"})
+    assert (refused.status_code, app.schedules()[0].job.args) == (400, '{"feed":{"id":7}}')
+
+
 @dataclass
 class Address:
     floor: int = 0
