@@ -126,7 +126,7 @@ def test_a_confirmation_shows_its_jobs_and_who_waits_for_them(memory: Rota) -> N
     page = follow(client, client.get("/jobs?q=4711"), "Cancel all")
     assert "Cancel 1 job?" in text(page)
     assert f"{parents[0].id[-8:]} order_id=4711" in text(page)
-    assert "1 other job waits for these" in text(page)
+    assert "1 other job depends on these" in text(page)
     submit(client, page)
     assert states(*parents) == ["cancelled", "queued", "queued"]
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from datetime import UTC, datetime, timedelta
 
 import pytest
 from click.testing import CliRunner
@@ -80,6 +81,7 @@ def test_a_signal_lists_and_changes_exactly_its_jobs(office, clock, monkeypatch,
 
 
 def test_a_job_that_gets_its_signal_during_the_prompt_is_spared(office, clock, monkeypatch):
+    clock.now = datetime.now(UTC) - timedelta(days=1)  # the command has the store's time
     answered, forgotten = waiting(office, clock, "approval", "approval")
     monkeypatch.setattr("rota.cli.commands.jobs.bulk.confirm", lambda _: (answered.signal("approval", 1), office.drain()))
     assert "cancelled 1 of 2" in run(office, "cancel", "--signal", "approval")
