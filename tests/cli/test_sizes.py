@@ -38,7 +38,6 @@ from rota.cli.output.log_writer import BackgroundHandler
 from rota.cli.output.progress import _PlainProgress
 from rota.cli.output.tables import _minimum, name_column
 from rota.errors import ArgumentsError
-from rota.execution.lost_exceptions import warn
 from rota.files import ReadOptions
 from rota.model import NewJob, State
 from rota.tasks.current_job import attempt_of
@@ -141,7 +140,7 @@ def test_the_error_of_a_cell_lists_twenty_choices() -> None:
 
 def test_a_job_lists_its_first_warnings_and_json_has_all(app: Rota, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.cli.commands.jobs.list.MAX_WARNINGS", 2)
-    job = app.task(name="odd")(lambda: [warn(attempt_of(current_job()), f"oddity {n}") for n in range(5)]).enqueue()
+    job = app.task(name="odd")(lambda: [attempt_of(current_job()).warn(f"oddity {n}") for n in range(5)]).enqueue()
     app.drain()
     shown = call("jobs", "show", job.id)
     assert (re.findall(r"warning +.*oddity (\d)", shown), "and 3 more: see --json" in shown) == (["0", "1"], True)

@@ -1,4 +1,4 @@
-"""A job gets a warning if its task loses a control-flow exception by accident, and none if it catches one on purpose."""
+"""A job fails if its task loses a control-flow exception by accident, but not if it catches one on purpose."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from contextlib import suppress
 import pytest
 
 from rota import Abandon, Rota, Snooze
-from rota.execution.lost_exceptions import _log_once
 
 MODULE = """\
 import asyncio, contextlib, time, rota
@@ -29,7 +28,6 @@ UNRAISED = "%s(…) at {}:9 was never raised"
 
 @pytest.fixture
 def app():
-    _log_once.cache_clear()
     with Rota("memory://") as app:
         yield app
 
@@ -37,10 +35,6 @@ def app():
 def function_with(body, path):
     path.write_text(MODULE.format(kind="async def" if "await" in body else "def", body=textwrap.indent(body, " " * 8)))
     return runpy.run_path(str(path))["work"]
-
-
-def warnings_in(caplog):
-    return [each.message for each in caplog.records if each.levelname == "WARNING"]
 
 
 @pytest.mark.parametrize(
@@ -55,19 +49,21 @@ def warnings_in(caplog):
         ("with contextlib.suppress(Exception): busy()", SWALLOWED % (9, "Retry")),
         ("try:\n try: busy()\n except Exception: pass\nexcept Exception: pass", SWALLOWED % (11, "Retry")),
         ("lock = memoryview(b'')\ntry:\n with lock: busy()\nexcept Exception: pass", SWALLOWED % (12, "Retry")),
+        (
+            "def make(): return Retry(5)\ndef error(): return make()\ntry: raise error()\nexcept: pass",
+            SWALLOWED % (12, "Retry"),
+        ),
+        ("try: busy()\nexcept Exception: pass\nrota.current_job().sleep('nap', 600)", SWALLOWED % (10, "Retry")),
         ("rota.Retry(\n after=5)", UNRAISED % "Retry"),
         ("Busy()", UNRAISED % "Busy"),
     ],
 )
-def test_a_lost_exception_is_logged_once_and_kept_with_each_job(app, tmp_path, caplog, body, message):
+def test_a_lost_exception_fails_the_job_for_good(app, tmp_path, body, message):
     path = tmp_path / "shop.py"
-    jobs = app.task(name="work")(function_with(body, path)).enqueue_many([(), ()])
+    job = app.task(name="work")(function_with(body, path)).enqueue()
     app.drain()
-    [logged] = warnings_in(caplog)
-    assert logged.startswith(f"work: {message.format(path)}")
-    for job in jobs:
-        assert job.refresh().status == "succeeded"
-        assert message.format(path) in str(job.logs())
+    assert (job.refresh().status, job.attempt) == ("failed", 1)
+    assert message.format(path) in job.reason
 
 
 @pytest.mark.parametrize(
@@ -87,23 +83,23 @@ def test_a_lost_exception_is_logged_once_and_kept_with_each_job(app, tmp_path, c
         "print(Retry(5))",
     ],
 )
-def test_an_exception_that_is_handled_on_purpose_gets_no_warning(app, tmp_path, caplog, body):
+def test_an_exception_that_is_handled_on_purpose_changes_nothing(app, tmp_path, body):
     job = app.task(name="work")(function_with(body, tmp_path / "shop.py")).enqueue()
     app.drain()
-    assert (job.refresh().status, warnings_in(caplog)) == ("succeeded", [])
+    assert job.refresh().status == "succeeded"
 
 
 @pytest.mark.parametrize("is_the_task", [False, True])
-def test_an_installed_package_gets_a_warning_only_for_its_own_tasks(app, tmp_path, caplog, is_the_task):
+def test_an_installed_package_fails_only_its_own_tasks(app, tmp_path, is_the_task):
     (tmp_path / "site-packages").mkdir()
     installed = function_with("try: busy()\nexcept Exception: pass", tmp_path / "site-packages" / "shop.py")
 
     def work():
         installed()
 
-    app.task(name="work")(installed if is_the_task else work).enqueue()
+    job = app.task(name="work")(installed if is_the_task else work).enqueue()
     app.drain()
-    assert len(warnings_in(caplog)) == is_the_task
+    assert job.refresh().status == ("failed" if is_the_task else "succeeded")
 
 
 def test_a_batch_may_catch_an_exception_to_return_it(app, caplog):
@@ -120,12 +116,14 @@ def test_a_batch_may_catch_an_exception_to_return_it(app, caplog):
     assert "handler" not in caplog.text
 
 
-def test_a_wait_does_not_lose_the_warning(app, tmp_path, caplog):
-    body = "def pay():\n Retry(5)\nrota.current_job().step('pay', pay)\nrota.current_job().sleep('nap', 600)"
+def test_a_step_that_loses_an_exception_is_not_saved(app, tmp_path):
+    body = "def pay():\n Retry(5)\ntry: rota.current_job().step('pay', pay)\nexcept Exception: pass"
     job = app.task(name="work")(function_with(body, tmp_path / "shop.py")).enqueue()
-    app.run_one()
-    assert job.refresh().status == "scheduled"
-    assert "never raised" in str(job.logs())
+    app.drain()
+    assert "never raised" in job.refresh().reason
+    job.retry()
+    app.drain()
+    assert job.refresh().status == "failed"
 
 
 def test_a_caught_exception_keeps_no_variables_alive(app):

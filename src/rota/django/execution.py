@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import logging
 from collections.abc import Callable, Sequence
+from functools import lru_cache
 from typing import Any, cast
 
 from asgiref.sync import iscoroutinefunction, sync_to_async
@@ -20,7 +21,6 @@ from rota.django.parameters import Parameters
 from rota.django.results import row_of, set_return_value, stored_result
 from rota.django.task_class import option_hint
 from rota.execution.attempt import Attempt
-from rota.execution.lost_exceptions import warn
 from rota.model import AttemptRow, Failure, State
 from rota.rules.retry import RetryPolicy
 from rota.tasks.current_job import CurrentJob, attempt_of, current_job
@@ -114,7 +114,8 @@ class Executor:
         job = current_job()
         call = self._parameters.aligned(job._claimed.context, args, kwargs)
         if call.warning is not None:
-            warn(cast(Attempt, attempt_of(job)), call.warning)
+            _log_once(job.task, call.warning)
+            cast(Attempt, attempt_of(job)).warn(call.warning)
         return call.args, call.kwargs
 
     def _needs_start(self) -> bool:
@@ -166,3 +167,8 @@ class _UnlessWorkIsDone:
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros | None:
         return None if getattr(error, _NO_RETRY, False) else self._policy.wait(attempt, error, dice)
+
+
+@lru_cache(256)
+def _log_once(task: str, problem: str) -> None:
+    log.warning("%s: %s", task, problem)

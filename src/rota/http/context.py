@@ -130,7 +130,7 @@ class Context:
     def shown(self, row: JobRow) -> Record:
         """Return a job's public JSON form, without its secrets."""
         job = as_shown(self.grant, row, job_record(self.redactor.job(row)))
-        return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS}
+        return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS if key in job}
 
 
 def respond(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:

@@ -13,7 +13,7 @@ from rota.codec.json_schema import Schema, free_name, rewrite
 from rota.http import operations
 from rota.http.context import Context, respond
 from rota.http.option_schemas import call_options
-from rota.http.schemas import BOOLEAN, JOB, SHARED, component, record
+from rota.http.schemas import BOOLEAN, JOB, SHARED, component, job_schema
 from rota.http.scopes import missing_parameter
 from rota.http.task_schemas import call_schema, result_schema
 
@@ -32,10 +32,10 @@ def _document(context: Context) -> dict[str, Any]:
             continue
         own = {"task": {"type": "string", "const": name}, "result": result_schema(task, components, context.redactor)}
         fields = JOB["properties"] | own
-        component(f"{name}_job", record(**fields), components)
+        component(f"{name}_job", job_schema(**fields), components)
         if grant.allows("enqueue", name) and missing_parameter(grant, task) is None:
             call = component(f"{name}_call", call_schema(task, components, grant.arguments or ()), components)
-            job = component(f"{name}_enqueued", record(**fields, existed=BOOLEAN), components)
+            job = component(f"{name}_enqueued", job_schema(**fields, existed=BOOLEAN), components)
             ids.add(id := free_name(f"enqueue_{name}", ids))
             paths[f"/v1/tasks/{quote(name, safe='')}/jobs"] = {"post": operations.enqueue(id, name, call, job)}
             if grant.allows("signal", name) and task.batching is None:

@@ -36,7 +36,12 @@ def record(**properties: Schema) -> Schema:
     return {"type": "object", "properties": properties, "required": list(properties)}
 
 
-JOB = record(
+def job_schema(**properties: Schema) -> Schema:
+    """Like `record`. A job whose result was dropped has no `result`."""
+    return record(**properties) | {"required": [name for name in properties if name != "result"]}
+
+
+JOB = job_schema(
     id=TEXT,
     task=TEXT,
     queue=TEXT,

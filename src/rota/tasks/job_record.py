@@ -8,7 +8,7 @@ from typing import Any
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota.codec.pending import readable_payload
 from rota.codec.typed_json import is_too_deep
-from rota.model import JobRow
+from rota.model import JobRow, State
 from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED
 
 Record = dict[str, Any]
@@ -19,6 +19,8 @@ def job_record(row: JobRow) -> Record:
     args, kwargs = split_arguments(row.args)
     if CELERY_ENVELOPE in kwargs:
         kwargs[CELERY_ENVELOPE] = str(REDACTED)
+    # `null` would look like a result of `None`.
+    is_dropped = row.state is State.SUCCEEDED and row.result is None and row.reason is not None
     return {
         "id": row.id,
         "task": row.task,
@@ -39,7 +41,7 @@ def job_record(row: JobRow) -> Record:
         "debounce": None if row.replaced is None else {"replaced": row.replaced, "max_run_at": iso_timestamp(row.max_due)},
         "took": to_seconds(row.took),
         "reason": row.reason,
-        "result": decode_payload(row.result),
+        **({} if is_dropped else {"result": decode_payload(row.result)}),
         "progress": progress_record(decode_payload(row.progress)),
         "worker": row.worker,
         "cancelling": row.cancelling,

@@ -153,7 +153,7 @@ def jobs(
         return
     if as_csv:
         records = map(job_record, map(app._redactor().job, rows))
-        write_csv([_CSV_COLUMNS, *([record[name] for name in _CSV_COLUMNS] for record in records)])
+        write_csv([_CSV_COLUMNS, *([record.get(name) for name in _CSV_COLUMNS] for record in records)])
         if next_id is not None:
             echo(f"rota: there may be more: raise --limit, or add --before {next_id}", err=True)
         return
