@@ -148,3 +148,23 @@ def test_an_edit_is_checked_only_in_its_changed_arguments():
     Signature(ship).validate('{"*":[{"gone":1}],"back":{"gone":1},"old":1,"floor":1}', stored)
     with pytest.raises(ArgumentsError, match=r"ship: back: Address\(floor, label\) has no field 'gone': correct or remove it"):
         Signature(ship).validate('{"*":[{"gone":1}],"back":{"gone":2}}', stored)
+
+
+@pydantic.dataclasses.dataclass(config={"extra": "ignore"})
+class Lenient:
+    price: int
+
+
+class Priced(BaseModel):
+    price: int
+
+    @pydantic.computed_field(alias="totalPrice")
+    def total_price(self) -> int:
+        return self.price
+
+
+@pytest.mark.parametrize("cls", [Lenient, Priced])
+def test_a_field_that_pydantic_declares_harmless_is_accepted(cls):
+    def order(item: cls): ...
+
+    Signature(order).validate('{"item": {"price": 1, "totalPrice": 1}}')

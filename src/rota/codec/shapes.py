@@ -137,7 +137,7 @@ class Describer:
                 fields = {field.key: self.describe(field.converter, depth - 1) for field in converter.fields}
                 optional = [field.key for field in converter.fields if not field.required]
                 tag = getattr(getattr(converter.cls, "__struct_config__", None), "tag_field", None)
-                shape = Shape("object", converter.cls.__name__, fields=fields, optional=optional)
+                shape = Shape("object", _label(converter.cls), fields=fields, optional=optional)
                 return shape if tag is None else replace(shape, names=[tag], values=[None])
         return Shape(label=shortened(name, MAX_NAME))
 
@@ -189,7 +189,7 @@ class Describer:
         if getattr(kind, "tag_field", None) is not None:
             optional.append(kind.tag_field)
         self.has_objects = True
-        name = (get_origin(kind.cls) or kind.cls).__name__
+        name = _label(get_origin(kind.cls) or kind.cls)
         return Shape("object", name, fields=fields, optional=optional, closed=getattr(kind, "forbid_unknown_fields", False))
 
     def _pydantic(self, schema: Any, depth: float) -> Shape:
@@ -230,7 +230,8 @@ class Describer:
         """Describe a model, a dataclass or a `TypedDict` that Pydantic reads. `inner` has its fields."""
         config, declared = schema.get("config", {}), inner["fields"]
         fields, optional = {}, []
-        aliases: dict[str, str | None] = {each["property_name"]: None for each in inner.get("computed_fields", ())}
+        computed = [each[key] for each in inner.get("computed_fields", ()) for key in ("property_name", "alias") if key in each]
+        aliases: dict[str, str | None] = dict.fromkeys(computed)
         for name, field in declared.items() if isinstance(declared, dict) else ((each["name"], each) for each in declared):
             paths = _alias_paths(field) if config.get("validate_by_alias", True) else []
             aliases |= {path[0]: name for path in paths}
@@ -242,6 +243,11 @@ class Describer:
         self.has_objects = True
         label = "" if takes_extra else getattr(schema.get("cls"), "__name__", "TypedDict")
         return Shape("object", label, fields=fields, optional=optional, names=list(aliases), values=list(aliases.values()))
+
+
+def _label(cls: type) -> str:
+    """Return the class's name, or nothing if it is a dataclass or a `TypedDict` whose Pydantic settings take other fields."""
+    return "" if getattr(cls, "__pydantic_config__", {}).get("extra") in ("allow", "ignore") else cls.__name__
 
 
 def _alias_paths(field: Any) -> list[list[Any]]:

@@ -81,7 +81,7 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
         if _is_full_name(name) or _loads(name):
             agrees = _offset_in(name, moment) == moment.utcoffset()
         else:  # an abbreviation cannot be checked, so it must not follow what may be a range, as in `09:00-11:00 PST`
-            may_be_range = found.end("time") == found.start("offset") and offset.startswith("-")
+            may_be_range = found.end("time") == found.start("offset") and offset[0] == "-" and found["time"].count(":") < 2
             agrees = not may_be_range and name.lower() not in ("am", "pm")
         if not agrees:
             raise ConfigError(f"{brief(text)} has {name!r} after an offset that does not go with it: {_EXAMPLE}")
