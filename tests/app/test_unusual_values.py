@@ -6,7 +6,7 @@ import logging
 
 import pytest
 
-from rota import EventKind, ResultNotKept, Rota, State
+from rota import EventKind, Rota, State
 from rota._utils.ids import new_id
 from rota.model import NewJob
 
@@ -82,13 +82,11 @@ def test_a_payload_that_cannot_be_read_fails_its_own_job(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", ["nan", "inf", "-inf"])
-def test_a_result_that_is_not_a_number_is_never_lost_silently(app: Rota, number: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_result_that_is_not_a_number_is_never_lost_silently(app: Rota, number: str) -> None:
     @app.task(name="t", keep_result=True)
     def compute() -> dict[str, list[float]]:
         return {"a": [1.0, float(number)]}
 
     job = compute.enqueue()
-    assert str(app.run_one()) == "ran t"
-    with pytest.raises(ResultNotKept):
-        job.result()
-    assert f"['a'][1] is {number}" in caplog.text
+    app.run_one()
+    assert f"['a'][1] is {number}" in job.refresh().reason

@@ -373,7 +373,7 @@ def test_rows_with_one_key_succeed_only_if_their_arguments_ran(app, monkeypatch,
     write = Outcomes.write
     monkeypatch.setattr(Outcomes, "write", lambda self: (app.drain(), write(self))[1])
     sent = send(app, rows, task, "--wait")
-    assert f"enqueued 2 jobs of {task}; 1 row had the key" in sent.stderr
+    assert f"enqueued 2 jobs of {task}; 1 row {'had the key' if task == 'unique' else 'replaced'}" in sent.stderr
     outcomes = [(row["status"], row["result"]) for row in csv.DictReader(io.StringIO(sent.stdout))]
     assert outcomes == [("succeeded" if result else "duplicate", result) for result in results]
     resumed = send(app, rows, task, "--wait", "--resume", token(sent.stderr), status=1)
@@ -382,6 +382,7 @@ def test_rows_with_one_key_succeed_only_if_their_arguments_ran(app, monkeypatch,
 
 
 def test_a_dropped_result_is_no_success(app: Rota) -> None:
+    app.tasks["text"]._needs_result = False  # as if only `defaults` had `keep_result`
     dropped, kept = csv.DictReader(io.StringIO(outcomes_of(app, "phone\nnan\n1\n", "text", status=1)))
     assert (dropped["rota_status"], "dropped" in dropped["error"], kept["rota_status"]) == ("no_result", True, "succeeded")
     target = Target(loader=lambda: make_app(app.url))

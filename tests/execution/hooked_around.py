@@ -19,9 +19,3 @@ def outer(job: CurrentJob) -> Iterator[None]:
 async def inner(job: CurrentJob) -> AsyncIterator[None]:
     said.set(f"{said.get()} of {job.task}")
     yield
-    raise ValueError("too late to matter")
-
-
-@app.on_start
-def broken(job: CurrentJob) -> None:
-    raise SystemExit(3)

@@ -39,23 +39,23 @@ def raising(error: BaseException, after: bool) -> list[Any]:
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.parametrize("after", [False, True], ids=["before", "after"])
 @pytest.mark.slow(unless="run.*(Cancelled|Snooze)|eager.*SystemExit")
-def test_an_error_in_an_around_hook_is_reported_and_does_not_affect_the_task_function(
-    here: Rota, error: BaseException, after: bool, caplog: pytest.LogCaptureFixture
+def test_an_error_in_an_around_hook_ends_the_attempt_and_leaves_the_other_hooks(
+    here: Rota, error: BaseException, after: bool
 ) -> None:
     told: list[str] = []
     for each in (around_hooks("a", told)[0], *raising(error, after), around_hooks("b", told)[1]):
         here.around(each)
     for task in sync_and_async_tasks(here, lambda: told.append("body")):
         told.clear()
-        caplog.clear()
-        assert work(here, task) == "succeeded"
-        assert told == ["a in", "b in", "body", "b out", "a out"]
-        assert caplog.text.count("the around hook execution.test_faulty_hooks.raising.<locals>.") == 2
+        outcome = work(here, task)
+        assert (outcome != "succeeded", outcome.startswith("failed: the task ran, but")) == (True, after)
+        assert told[:-1] == (["a in", "b in", "body", "b out"] if after else ["a in"])
+        assert told[-1].startswith("a ")
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.slow(unless="run-Cancelled|eager-Generator")
-def test_an_error_in_another_hook_is_reported_and_affects_no_job(
+def test_an_error_in_a_later_hook_is_reported_and_affects_no_job(
     here: Rota, error: BaseException, caplog: pytest.LogCaptureFixture
 ) -> None:
     def wrong(*_: object) -> None:
@@ -66,7 +66,6 @@ def test_an_error_in_another_hook_is_reported_and_affects_no_job(
 
     told: list[str] = []
     for each in (wrong, awaited):
-        here.on_start(each)
         here.on_success(each)
         here.on_failure(each)
     here.on_success(lambda job, result: told.append("success"))
@@ -76,7 +75,7 @@ def test_an_error_in_another_hook_is_reported_and_affects_no_job(
     assert work(here, good) == "succeeded"
     assert work(here, bad) == "failed: division by zero"
     assert told == ["success", "failure"]
-    assert [caplog.text.count(f"the {when} hook") for when in ("on_start", "on_success", "on_failure")] == [4, 2, 2]
+    assert [caplog.text.count(f"the {when} hook") for when in ("on_success", "on_failure")] == [2, 2]
 
 
 def odd_steps() -> dict[str, Sequence[Any]]:

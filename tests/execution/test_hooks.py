@@ -183,18 +183,15 @@ def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(m
 
 
 @pytest.mark.slow
-def test_an_isolated_task_function_is_wrapped_in_its_own_process(caplog: pytest.LogCaptureFixture) -> None:
+def test_an_isolated_task_function_is_wrapped_in_its_own_process() -> None:
     with hooked.app as app:
         jobs = [hooked.plain.enqueue(), hooked.coroutine.enqueue()]
         app.drain()
         assert [job.result() for job in jobs] == [f"attempt 1 of execution.hooked.{name}" for name in ("plain", "coroutine")]
-        said = caplog.text
-        assert said.count("the around hook execution.hooked_around.inner raised an error") == 2
-        assert said.count("the on_start hook execution.hooked_around.broken raised an error") == 2
 
 
 @pytest.mark.slow
-def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reported(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_hook_that_an_isolated_task_functions_process_does_not_find_fails_the_attempt() -> None:
     def nested(job: CurrentJob) -> None: ...
 
     before = hooked.app._hooks._all.copy()
@@ -202,10 +199,9 @@ def test_a_hook_that_an_isolated_task_functions_process_does_not_find_is_reporte
     try:
         with hooked.app as app:
             hooked.plain.enqueue()
-            assert str(app.run_one()) == "ran execution.hooked.plain"
+            assert "does not register the hook" in str(app.run_one())
     finally:
         hooked.app._hooks._all[:] = before
-    assert "is not called for isolated task execution.hooked.plain" in caplog.text
     assert hooked_around.outer in [hook.function for hook in before]
 
 

@@ -10,7 +10,7 @@ from contextvars import ContextVar, copy_context
 
 import pytest
 
-from execution import hooked, job_resource_tasks
+from execution import job_resource_tasks
 from rota import Abandon, Blueprint, ConfigError, LeaseLost, ResourceError, Rota, Snooze, current_job
 from rota.admin.steps.waits import marks_of
 from support.hook_helpers import sync_and_async_tasks, work
@@ -319,17 +319,20 @@ def test_wrap_jobs_takes_an_async_context(memory, is_async, fails):
 def test_the_errors_of_hooks_are_kept_with_the_job(app, job_logs, caplog):
     @app.around
     def commit(job):
-        yield
-        raise OSError("no commit")
+        try:
+            yield
+        finally:
+            raise OSError("no commit") from None
 
-    app.on_success(lambda job, result: 1 / 0)
-    job = app.task(name="t", job_logs=job_logs)(lambda: logging.getLogger("shop").warning("working")).enqueue()
+    app.on_failure(lambda job, failure: 1 / 0)
+    job = app.task(name="t", job_logs=job_logs, retry=False)(
+        lambda: logging.getLogger("shop").warning("working") or {}[1]
+    ).enqueue()
     with app.beside():
-        assert job.wait(PATIENCE).status == "succeeded"
+        assert job.wait(PATIENCE).status == "failed"
         eventually(lambda: len(warnings_of(app, job)) == 2)
     around, success = warnings_of(app, job)
     assert "commit raised OSError (see the log), which does not change the job's outcome" in around
-    assert "@app.transaction" in around
     assert "<lambda> raised ZeroDivisionError" in success
     text = "\n".join(line.text for line in job.logs())
     assert (text.count("OSError: no commit"), text.count("ZeroDivisionError: division")) == (1, 1)
@@ -345,21 +348,17 @@ def test_the_error_of_a_failure_hook_is_kept_while_the_job_waits_for_its_retry(m
 
 
 def test_the_error_of_a_hook_is_kept_with_each_item_of_a_batch(memory):
-    memory.on_start(lambda job: 1 / 0)
+    @memory.around
+    def commit(job):
+        try:
+            yield
+        finally:
+            raise OSError("no commit")
 
     @memory.batch(size=2, wait=0)
-    def insert(rows: list[int]) -> None: ...
+    def insert(rows: list[int]) -> None:
+        raise Abandon("no table")
 
     jobs = insert.enqueue_many([(1,), (2,)])
     memory.drain()
     assert [len(warnings_of(memory, job)) for job in jobs] == [1, 1]
-
-
-@pytest.mark.slow
-def test_the_error_of_a_hook_in_an_isolated_process_is_kept():
-    import execution.hooked_around  # noqa: F401
-
-    with hooked.app as app:
-        job = hooked.plain.enqueue()
-        app.drain()
-        assert [each.split(" raised ")[1].split()[0] for each in warnings_of(app, job)] == ["SystemExit", "ValueError"]

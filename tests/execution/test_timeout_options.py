@@ -14,7 +14,7 @@ from execution.signalled_tasks import app, sleep, sleep_carelessly
 from rota import ConfigError, Rota, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolation.main import _Sender
-from support.workers import eventually, working
+from support.workers import working
 
 
 @pytest.mark.slow
@@ -24,8 +24,7 @@ def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
         assert caught.wait(60).result() == "cleaned up"
         assert "soft timeout after 0.05 s" in raised.wait(60).reason
         careless = sleep_carelessly.enqueue()
-        eventually(lambda: "caught SoftTimeout" in str(careless.logs()))
-        assert "caught SoftTimeout" not in str(caught.logs())
+        assert "caught SoftTimeout" in careless.wait(60).reason
         hung = sleep.using(timeout=0.3).enqueue("hang")
         assert "timed out after 0.3 s" in hung.wait(60).reason
 

@@ -303,6 +303,7 @@ def test_a_retry_gets_the_output_that_was_dropped_at_first(memory):
     def double(value: float) -> float:
         return 2 * value
 
+    score._needs_result = False  # as if only `defaults` had `keep_result`
     parent = score.enqueue()
     job = double.enqueue(parent.output)
     memory.drain()

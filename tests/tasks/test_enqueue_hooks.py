@@ -185,8 +185,16 @@ def stores_a_surrogate(call):
     call.metadata["s"] = "\ud800"
 
 
-@pytest.mark.parametrize("hook", [raises, raises_afterwards, yields_twice, stores_a_number, stores_a_surrogate])
-def test_a_faulty_hook_is_logged_and_affects_nothing(memory, caplog, hook):
+@pytest.mark.parametrize("hook", [raises, stores_a_number, stores_a_surrogate])
+def test_a_faulty_hook_fails_the_enqueue(memory, hook):
+    memory.on_enqueue(hook)
+    with pytest.raises((SystemExit, TypeError, ValueError)):
+        memory.send("work")
+    assert memory.jobs() == []
+
+
+@pytest.mark.parametrize("hook", [raises_afterwards, yields_twice])
+def test_a_hook_that_fails_after_the_enqueue_is_logged_and_affects_nothing(memory, caplog, hook):
     memory.on_enqueue(hook)
     work, calls, seen = instrumented(memory)
     work.enqueue(1)
@@ -206,7 +214,8 @@ def test_a_hook_that_enqueues_does_not_call_itself(memory):
     assert sorted(job.task for job in memory.jobs()) == ["after", "before", "work"]
 
 
-def test_metadata_beyond_max_payload_is_dropped_with_one_warning(caplog):
+def test_the_metadata_of_tracing_is_dropped_beyond_max_payload_with_one_warning(caplog, monkeypatch):
+    monkeypatch.setattr("rota.tasks.hooks.registry.OBSERVERS", [__name__])
     with closing(Rota("memory://", max_payload=2000)) as app:
         work, _, seen = instrumented(app)
         app.on_enqueue(lambda call: call.metadata.update(big="x" * 2000))

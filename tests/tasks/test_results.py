@@ -104,12 +104,9 @@ def test_a_result_that_was_not_asked_for_is_not_kept(app: Rota) -> None:
         returning(app, 5, keep_result=False).result()
 
 
-def test_a_result_that_cannot_be_stored_does_not_undo_the_work(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
-    job = returning(app, threading.Lock())
-    with pytest.raises(ResultNotKept, match=r"^body succeeded, but the result was dropped: .* it is a lock"):
-        job.result()
-    assert job.status == "succeeded"
-    assert "the result of body" in caplog.text
+def test_a_result_that_cannot_be_stored_is_named(app: Rota) -> None:
+    with pytest.raises(JobFailed, match=r"the task ran and nothing was rolled back, .* it is a lock"):
+        returning(app, threading.Lock()).result()
 
 
 @pytest.mark.parametrize("annotation", ["OnlyForTypeCheckers[int]", list[threading.Thread], Sized], ids=str)
@@ -126,7 +123,7 @@ def test_a_return_annotation_that_cannot_be_stored_warns_once_and_keeps_plain_js
     assert caplog.text.count("only plain JSON results are kept") == 1
     app.drain()
     assert plain.result() == []
-    with pytest.raises(ResultNotKept, match=r"^report succeeded, but the result was dropped"):
+    with pytest.raises(JobFailed, match="its result cannot be stored"):
         other.result()
 
 

@@ -130,9 +130,9 @@ class Evil:
 @pytest.mark.slow(unless="value[01]")
 def test_a_result_that_cannot_be_stored_does_not_run_the_work_again(store_url: str, value: object) -> None:
     times = []
-    with Rota(store_url, max_payload=1_000) as app:
+    with Rota(store_url, max_payload=1_000, defaults={"keep_result": True}) as app:
 
-        @app.task(keep_result=True)
+        @app.task
         def work():
             times.append(1)
             return value
@@ -165,9 +165,7 @@ def test_a_result_that_is_no_number_is_refused_alike_on_every_store_and_the_work
     with working(app):
         job = work.enqueue().wait(PATIENCE)
         back = exact.enqueue().wait(PATIENCE).result()
-    assert (job.status, times) == (State.SUCCEEDED, [1])
-    with pytest.raises(ResultNotKept):
-        job.result()
+    assert (job.status, times) == (State.FAILED, [1])
     assert {name: str(value) for name, value in back.items()} == {"a": "1.0", "b": "NaN", "c": "-Infinity"}
     for value, path in ((float("nan"), "value"), ({"c": [float("inf")]}, r"value\['c'\]\[0\]")):
         with pytest.raises(ArgumentsError, match=path):

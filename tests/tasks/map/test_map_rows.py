@@ -14,7 +14,7 @@ import pytest
 from numpy.typing import NDArray
 from pydantic import BaseModel
 
-from rota import ArgumentsError, ResultNotKept, Rota, current_job
+from rota import ArgumentsError, JobFailed, Rota, current_job
 from rota.codec.cells.values import warn_once
 
 
@@ -199,7 +199,7 @@ def test_arrays_are_results(app):
     assert (doubled.dtype, doubled.tolist()) == (np.float32, np.array([[0.2, 4]], np.float32).tolist())
     assert [each.tolist() for each in embed.map([1, 2])] == [[1, 0.5], [2, 0.5]]
     kept, dropped = plain.map(["2", "nan"], return_exceptions=True)
-    assert (kept, type(dropped)) == ({"vector": [1, 2]}, ResultNotKept)
+    assert (kept, type(dropped)) == ({"vector": [1, 2]}, JobFailed)
     for lossy in (np.array([0.1]), np.zeros((0, 3), np.float32), np.array([None]), np.ma.array([1], mask=True)):
         with pytest.raises(ArgumentsError):
             typed.enqueue(lossy)

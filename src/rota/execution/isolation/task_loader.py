@@ -14,7 +14,7 @@ from msgspec import Struct
 from rota.errors import ConfigError
 from rota.tasks.app_protocol import App
 from rota.tasks.declaration import defaults
-from rota.tasks.hooks.registry import WRAP_JOBS
+from rota.tasks.hooks.registry import OBSERVERS, WRAP_JOBS
 from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
@@ -128,15 +128,12 @@ def _tasks_in(value: Any) -> Iterator[Task[..., Any, Any]]:
 
 
 def load_hooks(task: Task[..., Any, Any], locations: Sequence[tuple[str, str]]) -> None:
-    """Import the modules of the worker's hooks so that they register themselves. Log each hook that is still missing.
+    """Import the modules of the worker's hooks so that they register themselves.
 
-    Raises `ConfigError` if a context of `wrap_jobs` is missing.
+    Raises `ConfigError` if a hook is still missing, unless it only observes.
     """
     for module in dict.fromkeys(module for module, _ in locations):
-        try:
-            importlib.import_module(module)
-        except BaseException:
-            log.exception("the hooks of module %s are not called for isolated task %s: its import failed", module, task.name)
+        importlib.import_module(module)
     registered = Counter(hook.location for hook in task.hooks.before_hooks(task.name))
     for module, name in locations:
         if name == WRAP_JOBS and registered[module, name] < locations.count((module, name)):
@@ -145,8 +142,10 @@ def load_hooks(task: Task[..., Any, Any], locations: Sequence[tuple[str, str]]) 
                 "call the app's factory at the top of a module, or run the task with `rota worker --app`"
             )
         if (module, name) not in registered:
-            log.error(
-                "hook %s.%s is not called for isolated task %s: its own process imports module %s, which does not register it; "
-                "register hooks at the top of a module",
-                module, name, task.name, module,
-            )  # fmt: skip
+            problem = (
+                f"task {task.name} is isolated, and importing module {module} in its own process does not register the hook "
+                f"{name}: register hooks at the top of a module"
+            )
+            if module not in OBSERVERS:
+                raise ConfigError(problem)
+            log.error("%s", problem)
