@@ -97,6 +97,10 @@ def test_common_mistakes_are_named(tmp_path: Path) -> None:
     Project(tmp_path, sqlite(tmp_path)).scenario("named_mistakes")
 
 
+def test_a_schedule_is_refused_in_a_request(tmp_path: Path) -> None:
+    Project(tmp_path, sqlite(tmp_path)).scenario("schedule_in_a_request")
+
+
 def test_a_store_failure_after_the_commit_is_raised_and_logged(tmp_path: Path) -> None:
     options = {"url": f"sqlite:///{tmp_path / 'jobs.db'}", "store": {"patience": 0.5}}
     Project(tmp_path, sqlite(tmp_path), options).scenario("store_fails_at_commit")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from functools import cache
+from functools import lru_cache
 from typing import Any, cast
 
 from rota._introspection.private_parts import with_version
@@ -50,7 +50,7 @@ class _NoSubclassHook:
         pass
 
 
-@cache
+@lru_cache(256)  # each `sessionmaker` creates a class, and a program may call it for each request
 def _subclass(base: type, overrides: type) -> type:
     """The methods are copied, because a second base class would change the layout of instances."""
     namespace = {name: getattr(overrides, name) for name in dir(overrides) if not name.startswith("__")}

@@ -9,13 +9,13 @@ from functools import lru_cache
 from rota._utils.ids import is_id
 from rota.admin.jobs import check_ids, was_applied
 from rota.app.client_protocol import ClientProtocol
-from rota.errors import NotSupported
+from rota.errors import ConfigError, NotSupported
 from rota.model import Changed, State, Transition
 from rota.model.states import WAITING
 from rota.stores.base import Store
 from rota.stores.base.dialect import WrongDatabase
 from rota.stores.transactions import any_adapter
-from rota.stores.transactions.adapter import Activity
+from rota.stores.transactions.adapter import Activity, Deferring
 from rota.stores.transactions.deferred import DeferredCall, JoinedChange, pending_inserts
 from rota.stores.transactions.joined_store import CannotJoin, store_for_changes
 from rota.stores.transactions.scope import ConnectionScope
@@ -55,7 +55,10 @@ def apply(client: ClientProtocol, connection: object, move: Transition, ids: Seq
 
 
 def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] | None = None) -> Store | None:
-    """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit."""
+    """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit.
+
+    Raises `ConfigError` if the change could only be made at once, so that a rollback would not undo it.
+    """
     scope, store, adapter = ConnectionScope.of(client), client.app._lazy_store.open_for_transaction(), any_adapter(connection)
     has_callbacks = hasattr(adapter, "after_commit")
 
@@ -78,10 +81,25 @@ def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] 
         if has_callbacks and ids is not None:
             return None
         if not has_callbacks or adapter.activity() is not Activity.NONE:
-            _warn("the connection is not to the store's database")
+            why = "the store is not in the transaction's database"
+            if not client.may_join_outside_tests(connection):
+                raise _refusal(f"{why}: {_remedy(adapter)}") from None
+            _warn(why)
     except CannotJoin as error:
-        _warn(str(error))
+        raise _refusal(str(error)) from None
     return client.app.store
+
+
+def _refusal(why: str) -> ConfigError:
+    return ConfigError(f"a rollback of the open transaction would not undo this change to jobs, because {why}")
+
+
+def _remedy(adapter: object) -> str:
+    if isinstance(adapter, Deferring):
+        return "make the call before you open the transaction, or change jobs by id, which waits for the commit"
+    if hasattr(adapter, "after_commit"):
+        return "make the call in transaction.on_commit(…), or change jobs by id, which waits for the commit"
+    return "make the call after your commit, outside app.within()"
 
 
 def _expected(move: Transition, id: str, state: State | None) -> Changed:

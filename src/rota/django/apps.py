@@ -7,6 +7,7 @@ from types import ModuleType
 
 from django.apps import AppConfig
 from django.core import checks
+from django.core.signals import request_finished, request_started
 from django.db.models.signals import post_migrate, pre_migrate
 
 from rota.django import sandbox
@@ -15,6 +16,7 @@ from rota.django.checks import check_backends
 from rota.django.migrate import migrate_stores, record_tenants
 from rota.django.names import free_label
 from rota.errors import ConfigError
+from rota.tasks.declaration.origin import in_request
 
 
 class RotaConfig(AppConfig):  # type: ignore[misc]
@@ -29,6 +31,8 @@ class RotaConfig(AppConfig):  # type: ignore[misc]
     def ready(self) -> None:
         checks.register(check_backends, "rota")
         pre_migrate.connect(migrate_stores)
+        request_started.connect(_note_request)
+        request_finished.connect(_note_request)
         if self.apps.is_installed("django_tenants"):
             post_migrate.connect(record_tenants)
         sandbox.remember_databases()
@@ -36,3 +40,7 @@ class RotaConfig(AppConfig):  # type: ignore[misc]
             if alias.config.app is not None:  # its plain tasks enqueue without the backend, and need the sandbox too
                 with suppress(ConfigError):  # reported by the system checks
                     sandbox.protect(alias.app)
+
+
+def _note_request(signal: object, **_: object) -> None:
+    in_request.set(signal is request_started)

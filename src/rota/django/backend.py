@@ -26,6 +26,7 @@ from rota.django.transactions import ProjectApp, find_job, open_transaction
 from rota.errors import ConfigError
 from rota.rules.messages import call_of
 from rota.rules.schedules.runs import Timing, timing_of
+from rota.tasks.declaration.origin import check_may_schedule
 from rota.tasks.job import Job
 from rota.tasks.task import BoundTask, Calls
 
@@ -130,6 +131,7 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
 
     def schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         """Declare a schedule; see `RotaTask.schedule`."""
+        check_may_schedule(task.module_path)
         bound = self.bind(task)
         bound.schedule(self._timing(bound, when, args, kwargs), *args, **kwargs)
 

@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from typing import Any
 
 import pytest
 
-from rota import Abandon, Job, MoveRefused, Rota, State
+from rota import Abandon, ConfigError, Job, MoveRefused, Rota, State
 from support.app_helpers import claimed
 from support.apps import Clock
 
@@ -176,3 +177,32 @@ def test_the_key_is_free_once_the_job(clocked: Rota, clock: Clock, road: Callabl
     road(clocked, clock)
     job = put(clocked)
     assert (job.existed, job.status) == (False, State.QUEUED)
+
+
+@pytest.mark.parametrize(
+    ("declared", "again", "outcome"),
+    [
+        ({}, {"delay": 60}, "refused"),
+        ({}, {"run_at": "2100-01-01T00:00Z"}, "refused"),
+        ({}, {}, "dropped"),
+        ({"delay": 5}, {}, "dropped"),
+        ({}, {"delay": 60, "key": "other"}, "added"),
+        ({}, {"delay": 60, "replace": True}, "added"),
+        ({"key_until": "started"}, {"delay": 60}, "added"),
+    ],
+)
+def test_a_job_cannot_enqueue_a_later_run_under_the_key_that_it_holds(
+    clocked: Rota, declared: dict[str, Any], again: dict[str, Any], outcome: str
+) -> None:
+    seen = []
+
+    @clocked.task(name="poll", key="feed", **declared)
+    def poll() -> None:
+        try:
+            seen.append("dropped" if poll.using(**again).enqueue().existed else "added")
+        except ConfigError:
+            seen.append("refused")
+
+    poll.using(delay=0).enqueue()
+    clocked.drain()
+    assert seen == [outcome]

@@ -23,6 +23,7 @@ django.setup()
 
 from django.core.mail import send_mail
 from django.core.management import CommandError, call_command
+from django.core.signals import request_finished, request_started
 from django.db import connection, transaction
 from django.test import override_settings
 from django.utils import timezone
@@ -181,6 +182,13 @@ def store_fails_at_commit():
     assert f"shop.tasks.echo {results[0].id}" in record.getMessage()
     assert "a secret" not in record.getMessage()
     assert (Order.objects.count(), app.jobs()) == (1, [])
+
+
+def schedule_in_a_request():
+    request_started.send(None)
+    raises(ConfigError, tasks.echo.schedule, "@daily", 1)
+    request_finished.send(None)
+    tasks.echo.schedule("@daily", 1)
 
 
 def signals():

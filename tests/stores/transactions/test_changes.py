@@ -10,7 +10,7 @@ import psycopg
 import pytest
 from django.db import transaction
 
-from rota import Transition
+from rota import ConfigError, Transition
 from rota.model import ClaimRequest
 from rota.testing.contract.helpers import join
 from stores.transactions.conftest import Shop
@@ -48,6 +48,19 @@ def test_changes_follow_the_transaction(shop: Shop, driver: tuple[str, str]) -> 
     assert (found(), len(before)) == (before, len(jobs))
     driven(change(commit=True), blocking)
     assert found() == [("cancelled", 1), ("queued", 5), ("queued", 1), ("cancelled", 1)]
+
+
+def test_a_change_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> None:
+    app, job = sqlite_shop.app, sqlite_shop.send_receipt.enqueue(1)
+
+    async def cancel(driver: str, url: str, remedy: str) -> None:
+        async with SQLITE[driver][0](url) as own:
+            with app.within(own.connection), pytest.raises(ConfigError, match=f"would not undo.*{remedy}"):
+                job.cancel()
+
+    driven(cancel("sqlite3", sqlite_shop.elsewhere, "after your commit"), True)
+    driven(cancel("aiosqlite", sqlite_shop.url, "acancel"), False)
+    assert job.refresh().status == "queued"
 
 
 def test_a_running_job_is_not_left_locked(postgres_shop: Shop, caplog: pytest.LogCaptureFixture) -> None:

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import asyncio
+import sqlite3
 import threading
 from collections.abc import Iterator
 from contextlib import closing
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
 
@@ -14,7 +16,8 @@ from asgiref.sync import sync_to_async
 from django.db import connections, transaction
 from django.db.transaction import TransactionManagementError
 
-from rota import ConfigError, MoveRefused, NotSupported, Rota, State, current_job
+from rota import ConfigError, JobNotFound, MoveRefused, NotSupported, Rota, State, Transition, current_job
+from rota.admin import where
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import Undone, django_alias
 
@@ -86,7 +89,7 @@ def test_with_autocommit_off_the_job_follows_the_transaction(shop: Shop, options
 def test_with_autocommit_off_a_step_follows_the_transaction(shop: Shop) -> None:
     with django_alias(shop.url):
 
-        @shop.app.task(retry=0)
+        @shop.app.task(retry="0s")
         def order() -> None:
             job = current_job()
             connection = connections["shop"]
@@ -198,7 +201,7 @@ def test_a_store_elsewhere_forgets_a_step_only_if_the_rollback_undid_it(
 
     with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app, django_alias(postgres_shop.url):
 
-        @app.task(retry=0)
+        @app.task(retry="0s")
         def order() -> None:
             with closing(connections["shop"]) as connection, transaction.atomic("shop"), app.within(connection):
                 current_job().step("act", act)
@@ -242,3 +245,63 @@ def test_from_a_coroutine_it_is_used_in_a_thread(sqlite_shop: Shop) -> None:
 
         asyncio.run(main())
         assert sqlite_shop.found() == ([], [2])
+
+
+@pytest.fixture
+def elsewhere(sqlite_shop: Shop) -> Iterator[Any]:
+    """A Django connection to another database than the store's."""
+    with django_alias(sqlite_shop.elsewhere) as connection:
+        yield connection
+
+
+def test_a_refused_job_skips_no_later_callback(sqlite_shop: Shop, elsewhere: Any, caplog: pytest.LogCaptureFixture) -> None:
+    app, seen = sqlite_shop.app, []
+    parent, task = app.send("parent"), sqlite_shop.send_receipt.using(connection=elsewhere)
+    with pytest.raises(JobNotFound), transaction.atomic("shop"):
+        lost = task.using(after=parent).enqueue_many([(0,)] * 25)
+        parent.post("note", connection=elsewhere)
+        parent.delete()
+        transaction.on_commit(lambda: seen.append(len(app.jobs())), "shop")
+        task.enqueue(1)
+        transaction.on_commit(lambda: seen.append(len(app.jobs())), "shop")
+    assert seen == [0, 1]
+    assert all(job.id in caplog.text for job in lost)
+    assert f"its message was not sent, for job {parent.id}" in caplog.text
+
+
+def test_a_callback_that_raises_loses_no_job(sqlite_shop: Shop, elsewhere: Any) -> None:
+    def fail() -> None:
+        raise Undone
+
+    with pytest.raises(Undone), transaction.atomic("shop"):
+        transaction.on_commit(fail, "shop")
+        sqlite_shop.send_receipt.using(connection=elsewhere).enqueue(1)
+    assert sqlite_shop.found() == ([], [1])
+
+
+def test_a_job_is_stored_after_a_brief_outage(sqlite_shop: Shop, elsewhere: Any) -> None:
+    with closing(sqlite3.connect(sqlite_shop.url.removeprefix("sqlite:///"))) as blocker:
+        steps = [blocker.rollback, lambda: blocker.execute("begin immediate")]
+
+        def clock() -> datetime:
+            """Each try reads the clock. The first one finds the store locked."""
+            steps.pop()()
+            return datetime.now(UTC)
+
+        with Rota(sqlite_shop.url, patience=0.01) as app, transaction.atomic("shop"):
+            job = app.named("late").using(connection=elsewhere).enqueue()
+            app.clock = clock
+    assert (steps, sqlite_shop.app.get(job.id).status) == ([], "queued")
+
+
+def test_a_bulk_change_that_no_rollback_would_undo_is_refused(sqlite_shop: Shop, elsewhere: Any) -> None:
+    app = sqlite_shop.app
+    job = app.send("waits")
+    with app.within(elsewhere), transaction.atomic("shop"):
+        with pytest.raises(ConfigError, match=r"would not undo.*on_commit"):
+            app.change_all(Transition.CANCEL, where(task="waits"))
+        with pytest.raises(ConfigError, match="would not undo"):
+            app.edit_all(where(task="waits"), priority=1)
+        transaction.on_commit(lambda: app.change_all(Transition.CANCEL, where(task="waits")), "shop")
+        assert app.get(job.id).status == "queued"
+    assert job.refresh().status == "cancelled"

@@ -313,6 +313,19 @@ def test_a_schedule_that_is_declared_while_a_worker_runs_takes_effect_with_a_war
     assert "use save_schedule" in caplog.text
 
 
+def test_a_schedule_is_refused_in_a_request_or_a_job(memory):
+    import flask
+
+    poll, _ = recorder(memory)
+    memory.task(name="declares", max_attempts=1)(lambda: poll.schedule("@daily"))
+    job = memory.send("declares")
+    memory.drain()
+    assert "is declared in a job" in job.refresh().reason
+    with flask.Flask("shop").test_request_context(), pytest.raises(ConfigError, match=r"in a request.*save_schedule"):
+        poll.schedule("@daily")
+    assert memory.schedules() == []
+
+
 def test_check_reports_a_stored_schedule_that_no_worker_can_run(store_url):
     def problems():
         return [problem.text for problem in app.check() if problem.name == "schedule"]

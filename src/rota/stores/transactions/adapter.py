@@ -141,6 +141,8 @@ class Watch:
 
     def __init__(self, transaction: Uncommitted | None = None) -> None:
         self.transaction = transaction
+        if transaction is not None:
+            transaction.is_declared = True
         self.before_commit: Callable[[], None] = lambda: None
         """Called if the driver announces a commit. The callback prevents the commit by raising."""
 

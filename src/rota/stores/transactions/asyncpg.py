@@ -15,7 +15,7 @@ from rota._introspection.private_parts import missing
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, cache_key, if_needed
 from rota.stores.transactions.disconnect import terminate_soon
-from rota.stores.transactions.uncommitted import Uncommitted, forget, open_transactions
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, open_transactions
 
 T = TypeVar("T")
 
@@ -105,11 +105,13 @@ class _Ending:
         finally:
             if not transaction.is_open():
                 # Postgres replies ROLLBACK to the commit of a failed transaction.
-                if status == "ROLLBACK" and query.lstrip()[:6].lower() == "commit":
-                    transaction.report_failed()
+                has_failed = status == "ROLLBACK" and query.lstrip()[:6].lower() == "commit"
+                error = transaction.failed_commit(close_cause()) if has_failed else None
                 transaction.end(discarded=status == "ROLLBACK")
                 transaction.is_committed = status == "COMMIT"
                 forget(self)
+                if error is not None:
+                    raise error
 
 
 def _unpooled(connection: Any) -> Any:

@@ -3,25 +3,31 @@
 from __future__ import annotations
 
 import logging
+import operator
+import time
 from abc import ABC, abstractmethod
-from collections.abc import Callable, Container, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from typing import Generic, TypeVar
 
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota.codec.failures import kind_and_message
-from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge
+from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge, StoreUnavailable
 from rota.model import Inserted, NewJob
 from rota.model.jobs import Envelope
 from rota.stores.base import Store
 
 log = logging.getLogger("rota")
-_MAX_LOGGED_JOBS = 20
+_JOBS_PER_RECORD = 20
+_OUTAGE_SECONDS = 3.0
+"""For how long the writes of one commit are retried, in all. A request may be waiting for them."""
 # How long `hold_back` delays a job.
 _HOLD: Micros = 10 * SECOND
 
 T = TypeVar("T")
+Attempt = Callable[[Callable[[], None]], None]
+"""Calls a function that writes, and may call it again after an error."""
 
 
 class Deferred(ABC):
@@ -31,8 +37,14 @@ class Deferred(ABC):
         self.store = store
         self.done = False
 
-    def __call__(self) -> None:
-        self.run()
+    def __call__(self, attempt: Attempt = operator.call) -> None:
+        """Write through `attempt`. A failure is also logged, because a caller that catches it may assume a rollback."""
+        try:
+            attempt(self.run)
+        except Exception as error:
+            for loss in self._losses():
+                log.error("the transaction committed, but %s (%s)", loss, kind_and_message(error))
+            raise
 
     def run(self) -> None:
         if not self.done:
@@ -40,7 +52,57 @@ class Deferred(ABC):
             self.done = True
 
     @abstractmethod
+    def may_repeat(self, error: StoreUnavailable) -> bool:
+        """Return whether another try after this error cannot write twice."""
+
+    @abstractmethod
     def _write(self) -> None: ...
+
+    @abstractmethod
+    def _losses(self) -> Iterator[str]:
+        """Yield descriptions of what is lost if the write fails."""
+
+
+class Commit:
+    """Makes the deferred writes of one commit. It collects their errors, so that a failed write skips no later callback."""
+
+    def __init__(self) -> None:
+        self.errors: list[Exception] = []
+        self._untried: dict[Deferred, None] = {}
+        self._give_up_at: float | None = None
+
+    def callback(self, write: Deferred) -> Callable[[], None]:
+        """Return the callback that takes the place of this write."""
+        self._untried[write] = None
+        return lambda: self._make(write)
+
+    def make_skipped(self) -> None:
+        """Make the writes whose callbacks were not called, because another callback has raised."""
+        for write in list(self._untried):
+            self._make(write)
+
+    def _make(self, write: Deferred) -> None:
+        self._untried.pop(write, None)
+        try:
+            write(lambda run: self._retry(run, write))
+        except Exception as error:  # noqa: BLE001  # raised after the last callback
+            self.errors.append(error)
+
+    def _retry(self, run: Callable[[], None], write: Deferred) -> None:
+        delay = 0.05
+        while True:
+            began = time.monotonic()
+            try:
+                return run()
+            except StoreUnavailable as error:
+                if error.for_good or not write.may_repeat(error):
+                    raise
+                if self._give_up_at is None:
+                    self._give_up_at = began + _OUTAGE_SECONDS
+                if time.monotonic() >= self._give_up_at:
+                    raise
+            time.sleep(delay)
+            delay = min(2 * delay, 0.5)
 
 
 class DeferredInsert(Deferred):
@@ -53,21 +115,14 @@ class DeferredInsert(Deferred):
         """The result of the insert for each job's id. If a job's unique key was taken, the result names the key's holder."""
         self._now = now
 
-    def __call__(self) -> None:
-        """Insert the jobs. A failure is also logged, because a caller that catches it may assume a rollback."""
-        try:
-            self.run()
-        except Exception as error:
-            names = [f"{job.task} {job.id}" for job in self.jobs[:_MAX_LOGGED_JOBS]]
-            if len(self.jobs) > len(names):
-                names.append(f"{len(self.jobs) - len(names)} more")
-            log.error(
-                "the transaction committed, but storing its jobs failed (%s): enqueue %s again, and any later jobs of that "
-                "transaction, whose on_commit callbacks Django skips",
-                kind_and_message(error),
-                ", ".join(names),
-            )
-            raise
+    def may_repeat(self, error: StoreUnavailable) -> bool:
+        """A store inserts each id only once."""
+        return True
+
+    def _losses(self) -> Iterator[str]:
+        for start in range(0, len(self.jobs), _JOBS_PER_RECORD):
+            names = ", ".join(f"{job.task} {job.id}" for job in self.jobs[start : start + _JOBS_PER_RECORD])
+            yield f"storing its jobs failed: enqueue {names} again"
 
     def _write(self) -> None:
         inserted = self.store.insert([self._with_stored_parents(job) for job in self.jobs], self._now())
@@ -107,7 +162,7 @@ class DeferredInsert(Deferred):
 class DeferredCall(Deferred, Generic[T]):
     """A deferred write other than an insert.
 
-    `call` receives the ids of `jobs` as its arguments. `what` ends the warning "the transaction committed, but its …", for
+    `call` receives the ids of `jobs` as its arguments. `what` ends the message "the transaction committed, but its …", for
     example with "signal was not sent".
     """
 
@@ -135,9 +190,16 @@ class DeferredCall(Deferred, Generic[T]):
         ids = [_stored_id(self._inserts, id) for id in self.jobs]
         try:
             self.result = None if self.is_void else self._call(*ids)
-        except (JobNotFound, MoveRefused, PayloadTooLarge, ConfigError) as error:
-            # Only log the error. If this callback raised, Django would skip the later callbacks.
-            log.warning("the transaction committed, but its %s: %s", self._what, error)
+        except (JobNotFound, MoveRefused, PayloadTooLarge, ConfigError):
+            self.done = True  # a refusal is final
+            raise
+
+    def may_repeat(self, error: StoreUnavailable) -> bool:
+        """After a lost reply, a message would be posted twice. A full Redis has written nothing."""
+        return error._out_of_memory
+
+    def _losses(self) -> Iterator[str]:
+        yield f"its {self._what}, for job {', '.join(self.jobs)}" if self.jobs else f"its {self._what}"
 
 
 class JoinedChange:

@@ -14,11 +14,13 @@ from django.db.backends.base.base import BaseDatabaseWrapper
 from django.db.transaction import TransactionManagementError
 from django.db.utils import Error
 
+from rota._introspection.class_swap import observe, original
 from rota._introspection.private_parts import require
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
 from rota.stores.transactions.cancel import guard_cancel
+from rota.stores.transactions.deferred import Commit, Deferred
 from rota.stores.transactions.disconnect import disconnect, wait_until_closed
 
 T = TypeVar("T")
@@ -117,6 +119,8 @@ class DjangoConnection:
 
     def after_commit(self, call: Callable[[], object]) -> None:
         """Run `call` after the caller's transaction commits, and never if it rolls back."""
+        if isinstance(call, Deferred):
+            observe(self.native, _Committing)
         transaction.on_commit(call, using=self.native.alias)
 
     def pending_callbacks(self) -> list[Callable[[], object]]:
@@ -149,6 +153,25 @@ class DjangoConnection:
                 return [] if cursor.description is None else list(cursor.fetchall())
 
         return execute_steps(steps, dialect, execute)
+
+
+class _Committing:
+    """Overrides the method that runs the `on_commit` callbacks, which Django ends at the first error."""
+
+    def run_and_clear_commit_hooks(self: Any) -> None:
+        commit = Commit()
+        if not self.in_atomic_block:  # otherwise nothing has committed, and Django refuses the call
+            self.run_on_commit = [
+                (savepoints, commit.callback(call) if isinstance(call, Deferred) else call, *rest)
+                for savepoints, call, *rest in self.run_on_commit
+            ]
+        try:
+            original(self).run_and_clear_commit_hooks()
+        finally:
+            commit.make_skipped()
+        if commit.errors:
+            commit.errors[0].add_note("The transaction has committed. The logger 'rota' names all that was not stored.")
+            raise commit.errors[0]
 
 
 class _Watch(Watch):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from contextlib import ExitStack, nullcontext
 from typing import Any, TypeVar
 from weakref import WeakKeyDictionary, ref
@@ -19,7 +19,14 @@ from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_s
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
 from rota.stores.transactions.disconnect import disconnect
-from rota.stores.transactions.uncommitted import Uncommitted, forget, has_failed, open_transactions
+from rota.stores.transactions.uncommitted import (
+    ONLY_OWN_WRITES,
+    Uncommitted,
+    close_cause,
+    forget,
+    has_failed,
+    open_transactions,
+)
 
 T = TypeVar("T")
 
@@ -54,6 +61,9 @@ class PsycopgConnection:
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _Closing, _is_between_statements)
+
+    def has_only_jobs(self) -> bool:
+        return self.native.execute(ONLY_OWN_WRITES).rowcount == 1
 
     def begin(self) -> Watch | None:
         if _is_autocommit(self.native):
@@ -105,6 +115,9 @@ class AsyncPsycopgConnection:
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _AsyncClosing, _is_between_statements)
+
+    async def ahas_only_jobs(self) -> bool:
+        return (await self.native.execute(ONLY_OWN_WRITES)).rowcount == 1
 
     async def abegin(self) -> Watch | None:
         if _is_autocommit(self.native):
@@ -173,7 +186,9 @@ class _Commands:
         """Override psycopg's private method, because no public method shows the commit of a `transaction()` block."""
         if isinstance(command, bytes) and (transaction := open_transactions.get(self)) is not None:
             if command == b"COMMIT" and has_failed(self):
-                transaction.report_failed()
+                if (error := transaction.failed_commit(close_cause())) is not None:
+                    forget(self, discarded=True)
+                    return _raising_after(original(self)._exec_command(command, *args, **kwargs), error)
             elif command == b"ROLLBACK":
                 forget(self, discarded=True)
             elif command.startswith(b"BEGIN"):
@@ -182,6 +197,12 @@ class _Commands:
         if isinstance(command, bytes) and command.startswith(b"BEGIN"):
             _begun_by[self] = id(current_thread_or_task())
         return original(self)._exec_command(command, *args, **kwargs)
+
+
+def _raising_after(command: Generator[Any, Any, Any], error: Exception) -> Generator[Any, Any, None]:
+    """Let the commit end the transaction first, so that the connection stays usable."""
+    yield from command
+    raise error
 
 
 class _Closing(Closing, _Commands):

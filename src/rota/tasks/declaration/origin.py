@@ -5,15 +5,20 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable
+from contextvars import ContextVar
 from types import CodeType, FrameType
 from typing import Any
 
 from msgspec import Struct
 
+from rota._utils.modules import imported_module
+from rota.errors import ConfigError
 from rota.tasks.current_job import running_job
 
 declaration_watchers: list[Callable[[Any, Any, bool], None]] = []
 """Called after any app of this process has registered a task or a resource: with both, and whether it replaces a task."""
+in_request: ContextVar[bool] = ContextVar("rota_in_request", default=False)
+"""Whether Django is handling a request. Under ASGI, the view may not get the value."""
 
 
 class Origin(Struct, frozen=True, eq=False):
@@ -46,10 +51,30 @@ def current_origin() -> Origin:
     return Origin(module, frame.f_code, interactive=names.get("__file__") is None)
 
 
+def is_rotas_own(caller: FrameType) -> bool:
+    return str(caller.f_globals.get("__name__")).startswith("rota.")
+
+
 def is_run_time(caller: FrameType, store_is_open: bool) -> bool:
     """Return whether a declaration comes from a job or a request, and not from code that every worker runs as it starts."""
-    if str(caller.f_globals.get("__name__")).startswith("rota."):
+    if is_rotas_own(caller):
         return False
     if running_job() is not None:
         return True
     return caller.f_code.co_name != "<module>" and (store_is_open or current_origin().code is None)
+
+
+def check_may_schedule(task: str) -> None:
+    """Raise `ConfigError` in a job, or in a request of Django or Flask. A module that one of them imports may declare."""
+    flask = imported_module("flask", "has_request_context")
+    if running_job() is not None:
+        where = "a job"
+    elif in_request.get() or (flask is not None and flask.has_request_context()):
+        where = "a request"
+    else:
+        return
+    if not current_origin().is_import:
+        raise ConfigError(
+            f"a schedule of {task} is declared in {where}, so only this process would know it, until it exits: use "
+            "save_schedule, or call schedule at the top level of a module that workers import"
+        )
