@@ -17,6 +17,10 @@ def test_promises_hold(workload: str, seed: int) -> None:
     World(workload, seed).check(chaos)
 
 
+def test_a_batch_stays_within_its_rate_after_a_store_error_while_it_is_filled() -> None:
+    World("metered_batches", 186).check(chaos)
+
+
 @pytest.mark.slow
 def test_a_seed_replays_exactly_in_another_process() -> None:
     trace = World("mixed", 1).run(chaos).trace

@@ -311,6 +311,18 @@ def test_the_others_still_run_if_the_leading_item_expires_while_it_collects_them
     assert (calls, states(jobs)) == ([[2]], ["cancelled", "succeeded"])
 
 
+def test_the_others_keep_their_expiry_if_the_leading_item_expires_while_it_collects_them(app, monkeypatch):
+    late, seen = [], []
+    monkeypatch.setattr("rota.execution.attempt.monotonic", lambda: time.monotonic() + HOUR * min(len(late), 1))
+    index = app.batch(size=2, wait=0, name="index", by=late.append)(lambda items: seen.append(other.refresh().row.expires_at))
+    leader, other = index.using(expires=60).enqueue(1), index.using(expires=9 * HOUR).enqueue(2)
+    expires_at = other.refresh().row.expires_at
+    late.clear()
+    with working(app, concurrency=1):
+        assert (leader.wait(PATIENCE).status, other.wait(PATIENCE).status) == ("cancelled", "succeeded")
+    assert seen == [expires_at] != [None]
+
+
 def test_a_call_costs_what_its_items_cost_and_no_more_than_the_burst(clocked, clock):
     calls = []
 
