@@ -33,8 +33,12 @@ with waiting as (select id from rota_jobs where key = :key and task = :task and 
 {waiting_or_running_holder}
 
 -- name: try_lock_holder
--- Like `lock_holder`, but find nothing if it would have to wait for the lock.
-with waiting as (select id from rota_jobs where key = :key and task = :task and worker is null for key share skip locked)
+-- Like `lock_holder`, but find nothing if it might have to wait for the lock.
+with waiting as (
+    select id from rota_jobs
+    where key = :key and task = :task and worker is null and {was_unlocked_at_snapshot}
+    for key share skip locked
+)
 {waiting_or_running_holder}
 
 -- fragment: waiting_or_running_holder
