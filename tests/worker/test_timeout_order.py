@@ -8,12 +8,15 @@ import threading
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from typing import Any
 
 import pytest
 
 from rota import Rota
+from rota._utils.clock import SECOND, machine_now
 from rota.admin.stacks import fetch_stack
 from rota.model import State
+from rota.retries import ByError, Fixed, never
 from rota.worker import Worker
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -105,6 +108,28 @@ def test_a_late_transaction_is_rolled_back_and_a_burst_waits_for_the_sequence(
             assert connection.execute("select amount from payments").fetchall() == [(2,)]
         assert (first.refresh().status, second.refresh().status) == (State.FAILED, State.SUCCEEDED)
         assert events == ["timed out after 0.01 s"]
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize(("retry", "state"), [(never, State.FAILED), (Fixed(60), State.QUEUED)], ids=["final", "retried"])
+def test_a_job_that_is_lost_during_the_wait_runs_again_only_if_its_timeout_allows_it(
+    app: Rota, start_timeout: StartTimeout, retry: Any, state: State
+) -> None:
+    go = threading.Event()
+
+    @app.task(timeout=0.01, retry=ByError({TimeoutError: retry}, otherwise=Fixed(60)))
+    def pay() -> None:
+        start_timeout()
+        go.wait(PATIENCE)
+
+    with working(app) as worker:
+        job = pay.using(sequence="account").enqueue()
+        try:
+            eventually(lambda: any(delay.has_barred_reruns for delay in list(worker._slots.delays.values())))
+            [lost] = app.store.lost(10, machine_now() + 3600 * SECOND).lost
+        finally:
+            go.set()
+    assert (lost.id, lost.state) == (job.id, state)
 
 
 def test_a_cancellation_during_the_wait_prevents_the_retry(app: Rota, start_timeout: StartTimeout) -> None:

@@ -16,6 +16,8 @@ class Start(Struct, frozen=True, gc=False):
     id: str
     claim: int
     at_most_once: bool = False
+    marks_gather: bool = True
+    """Whether `at_most_once` also keeps a manual retry of the gathering job from repeating this job."""
 
 
 class StartResult(Enum):

@@ -5,7 +5,8 @@ thread and the dispatcher never waits.
 
 In a sequence or a debounce, the outcome is delayed while the task's code still runs. The job stays running in the store, which
 therefore starts no later job on any worker. Nothing that the code returns or raises meanwhile changes the outcome.
-The job gives up its slot and its permits, like any timed-out job.
+The job gives up its slot and its permits, like any timed-out job. If the outcome is a permanent failure, the job's start is
+recorded as if it ran at most once, so that a rescue fails the job too.
 """
 
 from __future__ import annotations
@@ -20,11 +21,13 @@ from rota._utils.clock import SECOND, Micros, monotonic
 from rota.execution.attempt import LOST, TIMED_OUT, Attempt
 from rota.execution.outcomes import conclude, timed_out
 from rota.execution.stacks import jobs_in_executors
-from rota.model import Outcome
+from rota.model import Failed, Outcome
+from rota.model.starts import Start
 from rota.rules.outcomes import decide
 from rota.rules.retry import BadWait, Polynomial
 from rota.rules.retry.policies import never
 from rota.rules.workers.timeouts import delay_limit, is_ordered
+from rota.stores.base import Store
 from rota.worker import primitives
 from rota.worker.slots import Delay, Slots
 
@@ -86,6 +89,17 @@ class Timeouts:
                     continue
             self._abandon(attempt)
 
+    def bar_reruns(self, store: Store) -> None:
+        """Keep the jobs whose delayed outcome is a permanent failure from running again if this worker is lost."""
+        for attempt, delay in self._slots.delays.copy().items():
+            if delay.has_barred_reruns or not delay.outcomes:
+                continue
+            # A finishing job's own transaction may have locked the job, and may yet commit its success.
+            failed = [each.job for each, outcome in delay.outcomes if isinstance(outcome, Failed) and not each.finishing]
+            if starts := [Start(job.id, job.claim, at_most_once=True, marks_gather=False) for job in failed]:
+                store.record_starts(attempt.worker, starts)
+            delay.has_barred_reruns = True
+
     def fatal_reason(self) -> str | None:
         """Return an error message if abandoned jobs have occupied every slot for so long that the worker must exit."""
         if self._slots.blocked_for() < ALL_BLOCKED_TIMEOUT:
@@ -140,10 +154,7 @@ class Timeouts:
 
     def _record(self, attempt: Attempt, outcome: Outcome) -> None:
         if attempt in self._slots.delays:
-            effect = (
-                f"Its job stays running for up to {_delay_limit(attempt):g} s more, so that later jobs keep their order. "
-                "If the worker is killed meanwhile, this timeout is not recorded, and the job may run again"
-            )
+            effect = f"Its job stays running for up to {_delay_limit(attempt):g} s more, so that later jobs keep their order"
         else:
             effect = "It can overwrite the work of its retry, or of a later job with its key"
         reassigned = self._slots.abandon(attempt, outcome)

@@ -92,6 +92,6 @@ class RedisWorkers(RedisFeature):
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
         results: list[StartResult] = []
         for batch in batched(starts):
-            values = [(records.compact_id(start.id), start.claim, start.at_most_once) for start in batch]
+            values = [(records.compact_id(start.id), start.claim, start.at_most_once, start.marks_gather) for start in batch]
             results += msgpack.decode(self._ready().run("record_starts", worker, values), type=list[StartResult])
         return results

@@ -101,10 +101,11 @@ class SqlWorkers(SqlFeature):
         # If a job appears under two claims, only the later claim can be current. The sort lets that claim win in the dict.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
         record: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
-        if at_most_once_ids := [start.id for start in starts if start.at_most_once]:
+        if any(start.at_most_once for start in starts):
             # These starts are recorded durably. If a gather enqueued one of the jobs, the gather gets a mark, so that a retry
             # of the gathering job does not repeat that job.
-            find_gathers: Call = ("unmarked_gathers", {"ids": at_most_once_ids, "name": dependencies.AT_MOST_ONCE})
+            marking = [start.id for start in starts if start.at_most_once and start.marks_gather]
+            find_gathers: Call = ("unmarked_gathers", {"ids": marking, "name": dependencies.AT_MOST_ONCE})
             owned, gathers = self._database.send([record, find_gathers])
             if gathers:
                 self._database.transaction(lambda run: save.mark_gathers(run, gathers))
