@@ -47,6 +47,11 @@ def test_a_django_project(kind, request, tmp_path):
         run_tests("5.7", "with_django.py", url, tmp_path)
 
 
+def test_canvases_outlast_a_full_redis(tmp_path):
+    with serving(listen="tcp", appendonly="no") as redis:
+        run_tests("5.7", "full_store.py", redis.url(), tmp_path)
+
+
 def test_a_url_with_several_hosts_is_shown_without_its_password(tmp_path):
     url = "rota+redis+cluster://me:secret@127.0.0.1:1,127.0.0.1:2"
     app = f"import celery, rota.celery; app = celery.Celery(broker={url!r}, backend={url!r})"

@@ -4,19 +4,24 @@ from __future__ import annotations
 
 import logging
 import threading
+import time
+from collections.abc import Callable
+from contextlib import nullcontext
 from contextvars import ContextVar
-from functools import cache, lru_cache
-from typing import Any
+from functools import cache, lru_cache, partial
+from typing import Any, TypeVar
 
 import msgspec
 
-from rota import Rota, StoreError
+from rota import Rota, StoreError, StoreUnavailable
+from rota._utils.clock import SECOND, UNIX_TIMES, monotonic
 from rota.celery import completion
 from rota.celery.apps import task_named
 from rota.celery.message import Message
 from rota.celery.settings import Settings, client
-from rota.celery.store_errors import tolerating
+from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import values_at
+from rota.stores.shared.headroom import using_headroom
 from rota.tasks.named_task import NamedTask
 
 log = logging.getLogger("rota")
@@ -26,7 +31,11 @@ REDELIVERIES = 4
 _DEFAULT_RETRIES = 3
 _RETRY_KEPT = 30 * 86400.0
 """Seconds after a retry is due for which its message is kept."""
+_FULL_TIMEOUT = 30.0
+"""Seconds for which a running task waits for memory in a full store."""
+_FULL_PAUSE = 0.25
 _declaring = threading.Lock()
+_T = TypeVar("_T")
 
 
 class Running(msgspec.Struct):
@@ -36,10 +45,38 @@ class Running(msgspec.Struct):
     message: Message
     retry: tuple[str, Message] | None = None
     """Its queue and message."""
+    full_since: float | None = None
+    """When the task began to wait for memory, from `monotonic`. Its writes share one timeout, because Celery repeats some."""
 
     def is_retry(self, url: str, message: Message) -> bool:
         own = self.message
         return (url, message.task, message.id, message.retries) == (self.url, own.task, own.id, own.retries + 1)
+
+    def persist(self, write: Callable[[], _T]) -> _T:
+        """Call `write`. While a full store refuses it, call it again with the store's headroom."""
+        is_repeat = False
+        while True:
+            try:
+                with using_headroom() if is_repeat else nullcontext():
+                    written = write()
+            except StoreUnavailable as error:
+                if not error._out_of_memory:
+                    raise
+                if is_repeat:
+                    self._wait_for_memory(error)
+                is_repeat = True
+            else:
+                self.full_since = None
+                return written
+
+    def _wait_for_memory(self, error: StoreUnavailable) -> None:
+        if self.full_since is None:
+            self.full_since = monotonic()
+        if monotonic() - self.full_since >= _FULL_TIMEOUT:
+            raise error
+        warn(error, "tasks wait for memory to store their results and send other tasks")
+        time.sleep(_FULL_PAUSE)
+        completion.check()
 
 
 running: ContextVar[Running | None] = ContextVar("rota_celery_running", default=None)
@@ -51,7 +88,13 @@ def publish(url: str, settings: Settings, queue: str, message: Message) -> None:
     if (current := running.get()) is not None and current.retry is None and current.is_retry(url, message):
         current.retry = queue, message
     else:
-        enqueue(url, settings, queue, message)
+        persist(partial(enqueue, url, settings, queue, message))
+
+
+def persist(write: Callable[[], _T]) -> _T:
+    """Call `write`. In a running task, whose canvas would fail for good, outlast a store that is briefly full."""
+    current = running.get()
+    return write() if current is None else current.persist(write)
 
 
 def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
@@ -64,12 +107,17 @@ def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
     call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in message.arguments().items()})
 
 
+def as_timeout(time_limit: float | None) -> float | None:
+    """Return a time limit as a job's timeout. Rota would refuse Celery's "never", a huge number, as a Unix time."""
+    return min(float(time_limit), UNIX_TIMES / SECOND) if time_limit else None
+
+
 @lru_cache(maxsize=1024)
 def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | None, attempts: int) -> NamedTask:
     with _declaring:  # a declared task has its defaults without a read of the store
         if task not in rota.tasks:
             rota._own_task(_declared_elsewhere, name=task)
-    return rota.named(task).using(queue=queue, priority=priority, timeout=timeout, max_attempts=attempts)
+    return rota.named(task).using(queue=queue, priority=priority, timeout=as_timeout(timeout), max_attempts=attempts)
 
 
 def save_retry(url: str, job: str, message: Message, wait: float) -> None:

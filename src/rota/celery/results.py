@@ -6,6 +6,7 @@ import math
 import time
 from collections.abc import Callable, Iterable, Sequence
 from contextvars import ContextVar
+from functools import partial
 from itertools import islice
 from typing import Any, NamedTuple
 
@@ -15,6 +16,7 @@ from celery.result import ResultSet
 from kombu.utils.encoding import bytes_to_str, ensure_bytes
 
 from rota import StoreUnavailable
+from rota.celery.publisher import persist
 from rota.celery.values import values_at
 from rota.stores import open_store
 from rota.stores.base.key_values import KeyValues
@@ -58,7 +60,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         return self._values.get([bytes_to_str(key) for key in keys])
 
     def set(self, key: bytes, value: bytes | str) -> None:
-        self._values.set(bytes_to_str(key), ensure_bytes(value), self.expires or None)
+        self._write(key, ensure_bytes(value), self.expires)
 
     def delete(self, key: bytes) -> None:
         self._values.delete(bytes_to_str(key))
@@ -66,7 +68,7 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def incr(self, key: bytes) -> int:
         if (part := _part.get()) and part.counter == key:
             return part.number
-        return self._values.increment(bytes_to_str(key))
+        return persist(partial(self._values.increment, bytes_to_str(key)))
 
     def expire(self, key: bytes, value: float | None) -> None:
         if value:
@@ -134,21 +136,38 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
     def on_chord_part_return(self, request: Any, state: str, result: Any, **kwargs: Any) -> None:
         if request.id and self.get_state(request.id) != state:
             self.store_result(request.id, result, state, request=request)  # the body needs it despite `ignore_result`
-        if not request.group or (saved := self.get(size_key := self.get_key_for_chord(request.group, ".size"))) is None:
-            super().on_chord_part_return(request, state, result, **kwargs)
+        if not request.group:
             return
-        size = request.chord["chord_size"] = int(saved)
-        self._save_size(request.group, size)  # it must last as long as the count
+        size_key, ends_key = (self.get_key_for_chord(request.group, suffix) for suffix in (".size", ".ends"))
+        saved_size, saved_ends = self.mget([size_key, ends_key])
+        if saved_size is None:
+            if saved_ends is None:  # otherwise the part has run again after its chord had ended
+                super().on_chord_part_return(request, state, result, **kwargs)
+            return
+        size = request.chord["chord_size"] = int(saved_size)
+        ends = int(saved_ends or 0)  # how often the chord has ended: it can be sent again with the same ids
         # Celery loads the ids of all parts before it counts one. Counting first shows whether it will need them.
-        counter = self.get_key_for_chord(request.group)
-        number = self._values.increment(bytes_to_str(counter))
-        token = _part.set(_Part(counter, number, is_last=number >= size))
-        try:
-            super().on_chord_part_return(request, state, result, **kwargs)
-        finally:
-            _part.reset(token)
+        number, is_repeat = self._count(request, size, ends)
+        # The last part may have died before it sent the body. Celery deletes the group once it has sent that.
+        if not is_repeat or (number == size and self.get(self.get_key_for_group(request.group)) is not None):
+            token = _part.set(_Part(self.get_key_for_chord(request.group), number, is_last=number >= size))
+            try:
+                super().on_chord_part_return(request, state, result, **kwargs)
+            finally:
+                _part.reset(token)
         if number == size:
+            self._write(ends_key, b"%d" % (ends + 1), self._chord_kept)
             self.delete(size_key)
+
+    def _count(self, request: Any, size: int, ends: int) -> tuple[int, bool]:
+        """Return a part's number among the finished parts of its chord, and whether an earlier run has got that number."""
+        key = self.get_key_for_chord(request.group, f".{ends}.{request.group_index}.{request.id}")
+        if request.id and (saved := self.get(key)) is not None:
+            return int(saved), True
+        self._save_size(request.group, size)  # it must last as long as the count
+        number = self.incr(self.get_key_for_chord(request.group))
+        self._write(key, b"%d" % number, self._chord_kept)
+        return number, False
 
     def restore_group(self, group_id: str, cache: bool = True) -> Any:
         if (part := _part.get()) and not part.is_last:
@@ -156,8 +175,14 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
         return super().restore_group(group_id, cache)
 
     def _save_size(self, group: str, size: int) -> None:
-        keep = getattr(self, "chord_expires", self.expires)  # new in Celery 5.7
-        self._values.set(bytes_to_str(self.get_key_for_chord(group, ".size")), b"%d" % size, keep or None)
+        self._write(self.get_key_for_chord(group, ".size"), b"%d" % size, self._chord_kept)
+
+    def _write(self, key: bytes, value: bytes, keep: float | None) -> None:
+        persist(partial(self._values.set, bytes_to_str(key), value, keep or None))
+
+    @property
+    def _chord_kept(self) -> Any:
+        return getattr(self, "chord_expires", self.expires)  # new in Celery 5.7
 
     def exception_safe_to_retry(self, exc: Exception) -> bool:
         return isinstance(exc, StoreUnavailable)

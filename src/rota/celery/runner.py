@@ -84,6 +84,7 @@ class Runner:
         self._url = url
         self._hostname = hostname
         self._isolated = isolated
+        self._guarded_limits: dict[int, Limit] = {}
         self._default_soft_limit = celery.conf.task_soft_time_limit
         self.consumer: Any = None
         """The sender of `task_received`."""
@@ -149,7 +150,8 @@ class Runner:
                 raise
 
         run.__qualname__ = "run"  # not a closure that an isolated process would miss: it declares the tasks too
-        options = {name: _guarded(value) for name, value in (getattr(task, "rota", None) or {}).items()}
+        copies = self._guarded_limits if "rota" in vars(type(task)) else {}  # a base class gives each task its own
+        options = {name: _guarded(value, copies) for name, value in (getattr(task, "rota", None) or {}).items()}
         if unknown := options.keys() - OPTIONS:
             raise ConfigError(f"task {task.name} has rota={{{min(unknown)!r}: …}}: the options are {', '.join(OPTIONS)}")
         options.setdefault("job_logs", settings_of(self._celery.conf.broker_transport_options).job_logs)
@@ -161,7 +163,7 @@ class Runner:
             name=task.name,
             queue=self._celery.conf.task_default_queue,
             max_attempts=publisher.attempts_of(task),
-            timeout=task.time_limit or self._celery.conf.task_time_limit or None,
+            timeout=publisher.as_timeout(task.time_limit or self._celery.conf.task_time_limit),
             isolated=self._isolated,
             **options,
         )
@@ -211,8 +213,8 @@ class Runner:
             if queue == request.delivery_info.get("routing_key"):
                 queue = job.queue  # the message does not know that its job was moved
             if state == states.RETRY and _is_same_job(job, message, queue, retry):
-                self._retry(task, job, retry, value)
-            self._enqueue(message, request, queue, retry)
+                self._retry(task, job, current, retry, value)
+            self._enqueue(current, request, queue, retry)
             if state == states.RETRY:
                 with tolerating("job %s cannot be closed to retries", job.id):
                     refuse_retries(store_at(self._url), job.id, f"it was {_SUPERSEDED}; search for {message.id}")
@@ -298,11 +300,11 @@ class Runner:
         with self._or_later(message, error):
             request.on_failure(info, return_ok=True)
 
-    def _retry(self, task: Any, job: CurrentJob, message: Message, retry: Any) -> NoReturn:
+    def _retry(self, task: Any, job: CurrentJob, current: publisher.Running, message: Message, retry: Any) -> NoReturn:
         """Run this job again with the retry's message."""
         wait = 0.0 if message.eta is None else max(0.0, (message.eta - datetime.now(UTC)).total_seconds())
         try:
-            publisher.save_retry(self._url, job.id, message, wait)
+            current.persist(partial(publisher.save_retry, self._url, job.id, message, wait))
         except Exception as error:
             self._fail(message, self._request(task, message), error)
             raise
@@ -310,11 +312,12 @@ class Runner:
             raise Snooze(wait)  # more retries than the sender expected
         raise Retry(wait, str(retry)) from retry.exc or retry
 
-    def _enqueue(self, message: Message, request: Any, queue: str, retry: Message) -> None:
+    def _enqueue(self, current: publisher.Running, request: Any, queue: str, retry: Message) -> None:
         try:
-            publisher.enqueue(self._url, settings_of(self._celery.conf.broker_transport_options), queue, retry)
+            settings = settings_of(self._celery.conf.broker_transport_options)
+            current.persist(partial(publisher.enqueue, self._url, settings, queue, retry))
         except Exception as error:
-            self._fail(message, request, error)
+            self._fail(current.message, request, error)
             raise
 
     def _report_failure(self, job: CurrentJob, failure: FailedAttempt) -> None:
@@ -388,14 +391,17 @@ class Runner:
         return event.task not in self._celery.tasks or (event.kind is EventKind.AGAIN and not _is_retry(record))
 
 
-def _guarded(option: Any) -> Any:
-    """Return a limit option whose key and cost functions refuse a summary, from which they would compute a wrong value."""
+def _guarded(option: Any, copies: dict[int, Limit]) -> Any:
+    """Return a limit option whose key and cost functions refuse a summary, from which they would compute a wrong value.
+
+    `copies` has the results by the `id` of each `Limit`, so that the app sees when two tasks have the same one.
+    """
     if isinstance(option, list | tuple):
-        return [_guarded(each) for each in option]
+        return [_guarded(each, copies) for each in option]
     if not isinstance(option, Limit):
         return option
     cost = _refusing(option.cost) if callable(option.cost) else option.cost
-    return replace(option, key=option.key and _refusing(option.key), cost=cost)
+    return copies.setdefault(id(option), replace(option, key=option.key and _refusing(option.key), cost=cost))
 
 
 def _refusing(function: Callable[..., Any]) -> Callable[..., Any]:

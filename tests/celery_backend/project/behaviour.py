@@ -486,7 +486,35 @@ def test_only_the_last_part_of_a_chord_loads_the_ids_of_all(own, monkeypatch):
         own.backend.mark_as_done(id, id.upper(), request=Context(id=id, group="header", chord=dict(body)))
     assert calls == [["A", "B", "C"]]
     assert reads.count(own.backend.get_key_for_group("header")) == 1
-    assert [key for key, *_ in values_at(own.backend.url).dump() if "header" in key] == []
+    left = {key.partition("header")[2]: keep for key, _, keep in values_at(own.backend.url).dump() if "header" in key}
+    assert left.keys() == {".ends", *(f".0.None.{id}" for id in "abc")}
+    assert all(left.values()), "the records of counted parts expire"
+
+
+@pytest.mark.parametrize(
+    ("reports", "bodies"),
+    [("+ab+ab", 2), ("+aab", 1), ("+abab", 1), ("+a+ab", 1), ("+aab+bba", 2), ("+aBb", 1)],
+    ids=["sent twice", "repeated", "repeated after the end", "header sent again", "both", "last part lost"],
+)
+def test_a_chord_counts_each_part_once(own, monkeypatch, reports, bodies):
+    """A plus sends the chord, a letter ends that part, and a capital is a part whose process dies once it is counted."""
+    calls, errors = [], []
+    monkeypatch.setattr(own.backend, "chord_error_from_stack", lambda *args, **kwargs: errors.append(args or kwargs))
+
+    @own.task(shared=False)
+    def collect(results):
+        calls.append(results)
+
+    body = collect.s()
+    for id in reports:
+        if id == "+":
+            own.backend.apply_chord(("header", [own.AsyncResult(each) for each in "ab"]), body)
+            continue
+        with monkeypatch.context() as patch, suppress(SystemExit):
+            if id.isupper():
+                patch.setattr(own.backend, "restore_group", sys.exit)
+            own.backend.mark_as_done(id.lower(), id.upper(), request=Context(id=id.lower(), group="header", chord=dict(body)))
+    assert (calls, errors) == ([["A", "B"]] * bodies, [])
 
 
 def test_results_and_counts_follow_a_move_of_the_store(tmp_path):

@@ -24,6 +24,7 @@ from rota.admin import celery_jobs, where
 from rota.admin.bulk import change_all
 from rota.celery import transfer
 from rota.celery.reporter import Reporter
+from rota.tasks.redaction.values import Redactor
 
 URL, OLD = os.environ["SHOP_STORE"], os.environ["OLD_BROKER"]
 ROTA = (sys.executable, "-m", "rota")
@@ -100,7 +101,7 @@ def test_a_failed_part_of_a_chord_is_not_retried(worker, in_chain):
     done = subprocess.run([*ROTA, "jobs", "retry", job.id, "--url", URL], capture_output=True, text=True, check=False)
     assert (done.returncode, "chord has counted it" in done.stderr) == (1, True), done.stderr
     steps = []
-    assert change_all(store.store, Transition.RETRY, where("failed", task=read.name), (), None, steps.append) == []
+    assert change_all(store.store, Transition.RETRY, where("failed", task=read.name), (), None, Redactor(), steps.append) == []
     assert "chord has counted it" in steps[-1].refusals[0]
     job_of(body.parent.results[1]).retry()
     reaches(body, "FAILURE")

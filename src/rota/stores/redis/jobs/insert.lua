@@ -1,6 +1,7 @@
 -- flags: allocates-memory
--- Insert jobs: [now, jobs, batches, dry_run, parents_checked]. A job that is already stored is left unchanged. A job whose
--- unique key is held by another job is not added. With `parents_checked`, the caller has made sure that all parents exist.
+-- Insert jobs: [now, jobs, batches, dry_run, parents_checked, uses_headroom]. A job that is already stored is left unchanged.
+-- A job whose unique key is held by another job is not added. With `parents_checked`, the caller has made sure that all parents
+-- exist. With `uses_headroom`, the jobs may exceed the server's memory limit.
 --
 -- The new jobs come in two forms:
 -- - Each entry of `jobs` is one job from `records.encode_job`.
@@ -15,7 +16,10 @@
 -- - [-1, index of a job, index of its parent], if that parent is unknown. Nothing was added.
 -- - Otherwise a flat list of pairs, one for each job whose key was held: its index in `jobs`, and the id of the key's holder.
 
-local jobs, batches, dry_run, parents_checked = unpack(input, 2, 5)
+local jobs, batches, dry_run, parents_checked, uses_headroom = unpack(input, 2, 6)
+
+-- The ceiling is lower than that of steps and results, so that the jobs that fill the server can still finish.
+if uses_headroom then stretch_memory_limit(1.4) end
 
 local heads = ARGV[2]
 local head_at = 1 -- where the header of the next plain job to add begins

@@ -20,6 +20,7 @@ from rota.stores.redis.keys import store as keys
 from rota.stores.redis.script_loader import command, load_command, script
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.collisions import IdCollision, check_repeats
+from rota.stores.shared.headroom import may_use_headroom
 
 SECONDS_PER_JOB = 0.0005
 """Extra reply timeout per job of a large batch, in seconds: twenty times what a job takes on an unloaded server."""
@@ -31,8 +32,9 @@ _ID_TAKEN = msgpack.encode(False)
 
 def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
     """`Store.insert`."""
-    if isinstance(jobs, list | tuple) and len(jobs) == 1 and _insert_plain(client, jobs[0], now):  # the common case
-        return [Inserted(jobs[0].id)]
+    uses_headroom = may_use_headroom.get()
+    if not uses_headroom and isinstance(jobs, list | tuple) and len(jobs) == 1 and _insert_plain(client, jobs[0], now):
+        return [Inserted(jobs[0].id)]  # the common case
     chunks = chunked(jobs, MAX_PER_SCRIPT)
     first = next(chunks, None)
     if first is None:
@@ -42,7 +44,10 @@ def insert(client: Client, jobs: Iterable[NewJob], now: Micros | None) -> list[I
         return _insert_many(client, chain([first, second], chunks), now)
     check_repeats(first, {})
     headers, individual_jobs, plain_groups = records.encode_jobs(first)
-    reply = client.run("insert", individual_jobs, plain_groups, now=now, packed=headers)
+    dry_run = parents_checked = False
+    reply = client.run(
+        "insert", individual_jobs, plain_groups, dry_run, parents_checked, uses_headroom, now=now, packed=headers
+    )
     match msgpack.decode(reply):
         case [-1, int(number), int(link)]:  # the indexes of a job and of its unknown parent
             raise unknown_parent(first[number].id, first[number].after[link].parent)

@@ -36,16 +36,16 @@ local oom_bypass = call('DEL', base .. ':nothing')
 -- The same empty write as a function. A script with the flag `allocates-memory` calls it when it must not be rejected.
 local function bypass_memory_limit() call('DEL', base .. ':nothing') end
 
--- Bypass the memory limit only while the server stays within one and a half times that limit. This is for data that jobs can
--- pile up, such as steps. If INFO is denied or lacks the figures, the limit applies.
-local function stretch_memory_limit()
+-- Bypass the memory limit only while the server stays within `ceiling` times that limit, by default 1.5. This is for data that
+-- jobs can pile up, such as steps. If INFO is denied or lacks the figures, the limit applies.
+local function stretch_memory_limit(ceiling)
   -- This write changes nothing, and fails on a full server. It spares any other server the cost of INFO.
   if not redis.pcall('SET', base .. ':nothing', '', 'XX') then return end
   local info = redis.pcall('INFO', 'memory')
   if type(info) ~= 'string' then return end
   local used, limit = tonumber(info:match('\nused_memory:(%d+)')), tonumber(info:match('\nmaxmemory:(%d+)'))
   local added = #ARGV[1] + #(ARGV[2] or '')
-  if used and limit and used + added <= 1.5 * limit then bypass_memory_limit() end
+  if used and limit and used + added <= (ceiling or 1.5) * limit then bypass_memory_limit() end
 end
 
 -- A job is a MessagePack array stored under its id, ending at the last field that is set. `records.Fields` has the same order.
