@@ -1,10 +1,10 @@
-"""A program that lands on a local file because a variable is unset is told so, and every worker names its file."""
+"""A program that would land on a local file because a variable is unset is refused, and every worker names its file."""
 
 import logging
 
 import pytest
 
-from rota import Rota
+from rota import ConfigError, Rota
 from rota.testing import fresh_store
 from support.patience import PATIENCE
 from support.workers import working
@@ -17,26 +17,25 @@ def elsewhere(monkeypatch, tmp_path):
 
 
 @pytest.mark.parametrize(
-    ("create", "variable", "cause", "file"),
+    ("create", "variable", "cause"),
     [
-        (lambda: Rota(None), None, "the app's URL is None", "rota.db"),
-        (lambda: Rota(url=None, history=False), None, "the app's URL is None", "rota.db"),
-        (Rota, "", "ROTA_URL is empty", "rota.db"),
-        (lambda: Rota(f"sqlite:///{None}"), None, "the app's URL has None for a file name", "None"),
+        (lambda: Rota(None), None, "the app's URL is None"),
+        (lambda: Rota(url=None, history=False), None, "the app's URL is None"),
+        (Rota, "", "ROTA_URL is empty"),
+        (lambda: Rota(f"sqlite:///{None}"), None, "the app's URL has None for a file name"),
     ],
 )
-def test_a_missing_url_warns_once_and_names_the_file(create, variable, cause, file, monkeypatch, tmp_path, caplog):
+def test_a_missing_url_is_refused_at_each_use(create, variable, cause, monkeypatch, tmp_path):
     if variable is not None:
         monkeypatch.setenv("ROTA_URL", variable)
     with create() as app:
-        app.migrate()
-        assert len(caplog.messages) == 1
-        assert app.send("task").refresh().status == "queued"
-    [message] = caplog.messages
-    assert message.startswith(f"{cause}, so Rota uses the local file sqlite:///{tmp_path / file},")
+        for use in (app.migrate, lambda: app.send("task")):
+            with pytest.raises(ConfigError, match=f"^{cause}: set the environment variable"):
+                use()
+    assert list(tmp_path.iterdir()) == []
 
 
-def test_correct_programs_get_no_warning(monkeypatch, caplog):
+def test_correct_programs_are_accepted(monkeypatch, caplog):
     with Rota() as bare:
         bare.send("task")
     with Rota(None) as configured_later:

@@ -35,6 +35,8 @@ def task_options(spec: Options) -> Options:
     """Return the arguments of `Rota.task` or `Rota.batch`, or the app's `defaults`."""
     options = {name: value for name, value in spec.items() if name not in ("steps", "computed", "max_delay")}
     options |= KEYS.get(spec.get("key"), {}) | call_defaults(spec)
+    if spec.get("retry") is not None:
+        options["retry"] = float(spec["retry"])  # a small integer is refused as a count
     if "computed" in spec and "key" in spec:
         options["key"] = lambda value: spec["key"]
     options |= {name: parity for name in ("by", "fair") if name in spec}
@@ -62,7 +64,7 @@ def switched_off(spec: Options, call: Options, *, follows: bool) -> Options:
 def declared_options(task: str, spec: Options, defaults: Options) -> Options:
     """Return the arguments that declare a task. What equals a default is left to that default."""
     own = {name: value for name, value in spec.items() if name not in defaults or defaults[name] != value}
-    return {"name": task} | ({} if "retry" in defaults else {"retry": 5}) | task_options(own)
+    return {"name": task} | ({} if "retry" in defaults else {"retry": "5s"}) | task_options(own)
 
 
 def limit_options(kind: str, limit: Options) -> Options:

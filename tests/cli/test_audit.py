@@ -83,7 +83,7 @@ def test_records_of_one_instant_are_all_kept_for_thirty_days(shop):
 @pytest.mark.parametrize("how", [("--failing",), ("--failing", "--followers"), ("--status", "queued")])
 def test_a_retry_counts_the_jobs_that_were_already_queued(url, call, how):
     with Rota(url) as app:
-        task = app.task(name="t", retry=0)(lambda: 1 / 0)
+        task = app.task(name="t", retry="0s")(lambda: 1 / 0)
         jobs = task.enqueue_many([()] * 3)
         for _ in jobs:
             app.run_one()

@@ -168,14 +168,13 @@ def test_arguments_are_read_as_their_parameters_are_annotated(folder: Path) -> N
     assert (job["args"], job["kwargs"]) == (["19.90", 0.5, None, "1.10", "true", "7"], {"fees": ["12345678901234567.89"]})
 
 
-def test_python_spellings_are_read_by_annotation_and_keyword_syntax_warns(folder: Path) -> None:
+def test_python_spellings_are_read_by_annotation(folder: Path) -> None:
     (folder / "till.py").write_text(
         "from rota import Rota\napp = Rota('sqlite:///jobs.db')\n@app.task\n"
         "def pay(urgent: bool, gift: bool, tip: int | None, word: str | bool, *notes: str, code: str = '') -> None: ...\n"
     )
-    done = run("send", "--app", "till:app", "--json", "till.pay", "True", "0", "None", "no", "code=7", "a=b", cwd=folder)
-    assert json.loads(done.stdout)["args"] == [True, False, None, "no", "code=7", "a=b"]
-    assert done.stderr == """rota: 'code=7' is a positional argument; to set code, use --kwargs '{"code": …}'\n"""
+    done = run("send", "--app", "till:app", "--json", "till.pay", "True", "0", "None", "no", "a=b", cwd=folder)
+    assert json.loads(done.stdout)["args"] == [True, False, None, "no", "a=b"]
 
 
 def test_a_tasks_own_debounce_replaces_the_waiting_job(call: Call, url: str) -> None:

@@ -187,11 +187,20 @@ def test_memory_does_not_grow_with_the_rows(app: Rota, tmp_path: Path) -> None:
     assert peak(5_000) < small + 2_500_000  # the further rows have 4.5 MB
 
 
-def test_without_from_a_file_name_is_an_argument_and_rows_need_the_code(app: Rota) -> None:
-    result = Call().result("send", "--url", app.url, "count", "-", "@rows.jsonl", "--json")
-    assert json.loads(result.stdout)["args"] == ["-", "@rows.jsonl"]
-    assert "--from -" in result.stderr
-    assert "--from rows.jsonl" in result.stderr
+def test_what_would_be_misread_is_refused_and_its_remedy_works(app: Rota) -> None:
+    def send(*args: str) -> Result:
+        return CliRunner().invoke(rota, ["send", "greet", *args], obj=Target(loader=lambda: app))
+
+    app.task(name="greet")(lambda name: None)
+    for text, remedy in (("-", "--from -"), ("@rows.jsonl", "--from rows.jsonl"), ("name=Ada", "--kwargs")):
+        refused = send(text)
+        assert (refused.exit_code, remedy in refused.stderr) == (2, True)
+        assert send("--json-args", json.dumps([text])).exit_code == 0
+    assert "looks like a Unix time" in send("Ada", "--delay", "1900000000").stderr
+    assert send("Ada", "--delay", "20000d").exit_code == 0
+
+
+def test_rows_need_the_code_and_their_options_need_rows(app: Rota) -> None:
     assert "--app" in Call().result("send", "--url", app.url, "count", "--from", "-").stderr
     assert "add --from" in Call().result("send", "--url", app.url, "count", "--dry-run").stderr
 

@@ -234,7 +234,7 @@ def test_an_awaitable_of_any_kind_is_no_result_of_a_plain_function(app: Rota) ->
         def __await__(self) -> Iterator[None]:
             yield
 
-    app.task(name="t", max_attempts=1)(Later)
+    app.task(name="t", max_attempts=1)(lambda: Later())
     job = app.send("t")
     app.run_one()
     assert "returned an awaitable (Later)" in (job.refresh().reason or "")

@@ -46,13 +46,13 @@ def kept() -> Iterator[Kept]:
 
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
 def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(app: Rota, kept: Kept, kind: str) -> None:
-    @app.task(name="plain", queue="mail", retry=0)
+    @app.task(name="plain", queue="mail", retry="0s")
     def plain() -> None:
         logging.getLogger("shop.stock").info("packing")
         if current_job().attempt == 1:
             raise ValueError("once more")
 
-    @app.task(name="coroutine", queue="mail", retry=0)
+    @app.task(name="coroutine", queue="mail", retry="0s")
     async def coroutine() -> None:
         await asyncio.to_thread(plain)
 

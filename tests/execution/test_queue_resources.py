@@ -175,7 +175,7 @@ def test_an_error_fails_the_attempt_and_the_next_tries_again(memory, is_async):
 
     resource = memory.resource(queues=["gpu"])(async_model if is_async else model)
     memory.on_failure(lambda job, failure: failures.append(failure.message))
-    job = memory.task(name="t", retry=0, keep_result=True)(lambda: resource.get()).enqueue()
+    job = memory.task(name="t", retry="0s", keep_result=True)(lambda: resource.get()).enqueue()
     memory.drain(["default"])
     assert job.refresh().result() == "model"
     assert [message.partition("failed to start: ")[2] for message in failures] == ["OSError: no such device"]

@@ -154,13 +154,13 @@ def test_a_message_may_be_empty(server: Odd) -> None:
     assert sent(server) == ["ada@example.org"]
 
 
-def test_options_of_anymail_are_named(server: Odd, caplog: pytest.LogCaptureFixture) -> None:
-    message = mail.EmailMessage("Welcome", "", None, ["ada@example.org"])
+def test_options_of_anymail_are_refused_unless_they_only_track(server: Odd, caplog: pytest.LogCaptureFixture) -> None:
+    message = mail.EmailMessage("Welcome", "Good to have you.", None, ["ada@example.org"])
     message.template_id, message.merge_data = "welcome", {"ada@example.org": {"name": "Ada"}}
-    with pytest.raises(MessageRefused, match="template_id and no body"):
+    with pytest.raises(MessageRefused, match="without its template_id, merge_data"):
         message.send()
-    message.body = "Good to have you."
-    assert (message.send(), "without its template_id, merge_data" in caplog.text) == (1, True)
+    message.template_id, message.merge_data, message.tags = None, None, ["welcome"]
+    assert (message.send(), "without its tags" in caplog.text) == (1, True)
 
 
 def test_error_mails_about_refused_mails_end(server: Odd) -> None:

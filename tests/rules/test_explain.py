@@ -175,13 +175,8 @@ def test_a_queued_job_reports_that_its_limit_is_full_already() -> None:
 
 def test_a_size_that_was_set_counts_and_one_of_another_kind_does_not() -> None:
     row = LimitRow("dock", "", 2, 0)
-    assert (
-        limit_status(row, [], Concurrency(2), Concurrency(3), NOW).size,
-        limit_status(row, [], None, Concurrency(3), NOW).size,
-    ) == (
-        "3",
-        "3",
-    )
+    assert limit_status(row, [], Concurrency(2), Concurrency(3), NOW).size == "3"
+    assert [limit_status(row, [], None, Concurrency(3), NOW, kind=kind).size for kind in (Concurrency, Rate)] == ["3", None]
     kept = limit_status(row, [], Concurrency(2), Rate(1, MINUTE), NOW)
     assert (kept.size, kept.set, kept.declared, kept.full) == ("2", "1/m", "2", True)
 

@@ -107,7 +107,7 @@ def test_a_limit_that_is_neither_true_nor_a_name_is_a_failure_with_a_clear_error
 OSERROR, VALUE = OSError("disk"), ValueError("no")
 POLICIES: dict[str, tuple[Any, Sequence[BaseException], Sequence[float | None]]] = {
     "the default": (Polynomial(), [VALUE] * 4, [3, 18, 83, 258]),
-    "seconds": (7, [VALUE] * 4, [7, 7, 7, 7]),
+    "seconds": (17, [VALUE] * 4, [17, 17, 17, 17]),
     "a timedelta": (timedelta(minutes=2), [VALUE] * 4, [120] * 4),
     "a list": ([1, 5, 30], [VALUE] * 4, [1, 5, 30, 30]),
     "none": (None, [VALUE], [None]),

@@ -228,7 +228,7 @@ def test_an_argument_that_looks_like_an_output_stays_data(memory):
 def test_a_sequence_keeps_its_order_through_a_retry(app):
     posted = []
 
-    @app.task(retry=0)
+    @app.task(retry="0s")
     def post(entry: int) -> None:
         if entry == 1 and current_job().attempt < 3:
             raise ConnectionError

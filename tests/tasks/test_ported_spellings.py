@@ -92,12 +92,6 @@ def test_a_decorator_that_may_supply_an_argument_is_named_with_a_way_out(app):
     assert [str(each) for each in app.drain()] == ["ran c"]
 
 
-@pytest.mark.parametrize(("seconds", "warns"), [(10, True), (60, False)])
-def test_only_a_small_retry_looks_like_a_count(app, caplog, seconds, warns):
-    app.task(name="t", retry=seconds)(lambda: None)
-    assert ("not a number of retries" in caplog.text) == warns
-
-
 @pytest.mark.parametrize(("schedules", "runs", "warnings"), [(False, 0, 0), (True, 1, 0), (None, 1, 1)])
 def test_a_test_moves_the_time_with_or_without_schedules(app, caplog, schedules, runs, warnings):
     app.task(name="sync")(lambda: None).schedule("0 * * * *")

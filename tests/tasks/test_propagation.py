@@ -50,7 +50,7 @@ def seen_by(app: Rota) -> list[Any]:
     """What plain and coroutine bodies saw, in order: two tasks, `plain` and `coroutine`, write it down."""
     seen: list[Any] = []
 
-    @app.task(name="plain", retry=0)
+    @app.task(name="plain", retry="0s")
     def plain(fails: bool = False) -> None:
         seen.append((tenant.get(None), request.get()))
         tenant.set("the body's own")

@@ -245,7 +245,7 @@ def test_waiting_for_a_job_that_is_deleted_is_reported(app: Rota) -> None:
 def test_attempts_that_did_not_succeed_are_remembered_with_their_traces(app: Rota) -> None:
     said = iter(["first", "second"])
 
-    @app.task(name="shaky", retry=0)
+    @app.task(name="shaky", retry="0s")
     def shaky() -> None:
         for word in said:
             raise ValueError(word)

@@ -1,4 +1,4 @@
-"""Rota warns of an enqueue before a transaction and of a shared rate without a name, but not of programs that resemble them."""
+"""Rota warns of an enqueue before a transaction, but not of programs that resemble it."""
 
 from __future__ import annotations
 
@@ -7,7 +7,7 @@ from contextlib import closing
 
 import pytest
 
-from rota import Limit, Rota, current_job
+from rota import Rota, current_job
 from rota.tasks.resources.scope import _warn_of_early_enqueue
 
 
@@ -61,15 +61,3 @@ def test_an_enqueue_that_could_not_join_the_transaction_is_not_reported(shop, ca
     job = pay.enqueue()
     app.drain()
     assert (job.refresh().status, caplog.messages) == ("succeeded", [])
-
-
-def test_one_unnamed_rate_for_two_tasks_is_reported(caplog):
-    quota, named, slots = Limit("10/s"), Limit("10/s", name="partner"), Limit(2)
-    with Rota("memory://", defaults={"rate": Limit("5/s")}) as app:
-        for name in ("first", "second"):
-            app.task(name=f"{name} default")(lambda: None)
-            app.task(name=f"{name} equal", rate=Limit("10/s"), concurrency=slots)(lambda: None)
-            app.task(name=f"{name} named", rate=named)(lambda: None)
-            app.task(name=name, rate=[quota, "100/m"])(lambda: None)
-    [warning] = caplog.messages
-    assert warning.startswith("first and second have the same Limit('10/s')")

@@ -207,7 +207,7 @@ def test_a_first_retention_shortens_nothing_while_a_worker_follows_the_app(store
 def test_a_job_that_keeps_snoozing_keeps_its_errors_and_its_last_snoozes(store_url, clock):
     with Rota(store_url, clock=clock) as app:
 
-        @app.task(name="poll", retry=0)
+        @app.task(name="poll", retry="0s")
         def poll() -> None:
             raise ValueError("once") if current_job().attempt == 1 else Snooze(0)
 

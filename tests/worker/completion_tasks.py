@@ -24,19 +24,19 @@ def pay(url: str) -> int:
     return 8
 
 
-@app.task(name="pay_and_fail", isolated=True, keep_result=True, retry=0)
+@app.task(name="pay_and_fail", isolated=True, keep_result=True, retry="0s")
 def pay_and_fail(url: str) -> int:
     _pay(url)
     raise ValueError("late")
 
 
-@app.task(name="pay_and_leave", isolated=True, keep_result=True, retry=0)
+@app.task(name="pay_and_leave", isolated=True, keep_result=True, retry="0s")
 def pay_and_leave(url: str) -> int:
     _pay(url)
     os._exit(3)
 
 
-@app.task(name="pay_and_hang", isolated=True, keep_result=True, retry=0, timeout=0.1)
+@app.task(name="pay_and_hang", isolated=True, keep_result=True, retry="0s", timeout=0.1)
 def pay_and_hang(url: str) -> int:
     _pay(url)
     while True:

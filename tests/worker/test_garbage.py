@@ -49,12 +49,12 @@ def test_a_job_with_a_resource_leaves_no_cyclic_garbage(app: Rota, monkeypatch: 
     def client() -> Iterator[int]:
         yield 1
 
-    @app.task(retry=0, timeout="5m")
+    @app.task(retry="0s", timeout="5m")
     def plain() -> None:
         client.get()
         end(how)
 
-    @app.task(retry=0, timeout="5m")
+    @app.task(retry="0s", timeout="5m")
     async def coroutine() -> None:
         await client.aget()
         end(how)

@@ -80,7 +80,7 @@ def test_a_task_overrides_the_app_that_includes_it(app):
         assert current_job().attempt == 2
 
     tasks = Blueprint()
-    declared = [tasks.task(name=str(mode), job_logs=mode, retry=0)(flaky) for mode in (None, "failed", "off")]
+    declared = [tasks.task(name=str(mode), job_logs=mode, retry="0s")(flaky) for mode in (None, "failed", "off")]
     app.include(tasks)
     jobs = [task.enqueue() for task in declared]
     app.drain()

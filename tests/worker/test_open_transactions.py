@@ -22,7 +22,7 @@ def test_the_worker_waits_for_no_transaction_that_a_task_function_left_open(post
     kept = {}
     with Rota(postgres_url) as app:
 
-        @app.task(retry=0)
+        @app.task(retry="0s")
         def forget() -> None:
             if current_job().attempt == 1:
                 own = connect(postgres_url)
@@ -84,7 +84,7 @@ def test_a_worker_ends_although_task_functions_left_their_transactions_open(
 def test_a_connection_that_breaks_around_the_commit_leaves_it_to_the_store_what_is_so(postgres_url: str, lost: str) -> None:
     with Rota(postgres_url) as app:
 
-        @app.task(retry=0)
+        @app.task(retry="0s")
         def pay() -> None:
             first = current_job().attempt == 1
             with transaction(postgres_url) as own:

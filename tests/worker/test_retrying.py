@@ -113,7 +113,7 @@ def test_a_retry_function_that_exits_fails_its_own_job_only(app: Rota) -> None:
 def test_a_delayed_retry_is_picked_up_by_another_worker(app: Rota) -> None:
     tried = []
 
-    @app.task(retry=1)
+    @app.task(retry="1s")
     def bad() -> None:
         tried.append(1)
         if len(tried) == 1:

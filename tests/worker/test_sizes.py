@@ -131,7 +131,7 @@ def test_steps_of_more_functions_than_are_cached_keep_their_types(memory, monkey
 
     given = [b"a", timedelta(1), {1}, "b"]
 
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def workflow() -> None:
         values.append([current_job().step(str(at), returning(value)) for at, value in enumerate(given)])
         assert current_job().attempt > 1

@@ -73,7 +73,7 @@ def test_a_waiter_sees_the_success_at_the_commit_and_not_before(app: Rota, store
 
 
 def test_a_rollback_leaves_the_job_to_its_retries(app: Rota, store_url: str) -> None:
-    @app.task(retry=0)
+    @app.task(retry="0s")
     def pay() -> None:
         with transaction(store_url) as own:
             note_effect(own, current_job().id)

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from datetime import datetime
+from datetime import datetime, timedelta
 
 import click
 
-from rota._utils.clock import SECOND, Duration, to_duration
+from rota._utils.clock import SECOND, Duration, to_duration, to_time_left
 from rota._utils.spellings import warn_of_quantity
 from rota._utils.text import trim
 from rota.cli.repeats import Repeatable
@@ -26,6 +26,14 @@ def duration(value: Duration) -> float:
     """Parse a duration option into seconds, at most a century. A default from Django's settings need not be text."""
     try:
         return to_duration(value, "") / SECOND
+    except ConfigError as error:
+        raise click.BadParameter(str(error).removeprefix("=")) from None
+
+
+def time_left(text: str) -> timedelta:
+    """Parse a job's delay, timeout or expiry. Like the option in Python, it refuses a Unix time."""
+    try:
+        return timedelta(microseconds=to_time_left(text, ""))
     except ConfigError as error:
         raise click.BadParameter(str(error).removeprefix("=")) from None
 

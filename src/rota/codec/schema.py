@@ -55,7 +55,7 @@ class ArgumentSchema(NamedTuple):
     converters: dict[str, Converter]
     """The converters of the parameters that msgspec cannot decode by itself. Their fields hold `Raw` JSON."""
     unfilled: set[str]
-    """The parameters with a default such as `Depends(…)` that no decorator resolves, until that has been reported."""
+    """The parameters with a default such as `Depends(…)` that no decorator resolves. A call must pass them."""
 
 
 def schema_of(function: Callable[..., Any], name: str) -> ArgumentSchema:

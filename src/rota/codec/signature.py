@@ -290,9 +290,8 @@ class Signature:
         """Encode arguments that are bound to parameter names. This is the slow path of `encode`, for any signature."""
         if "*" in arguments.get(self._varkw(schema), {}):
             raise ArgumentsError(f"{self._name}: the argument name '*' is reserved for positional arguments: rename it")
-        if schema.unfilled:
-            for name in schema.unfilled - arguments.keys():
-                self._warn_of_unfilled(schema, name)
+        if schema.unfilled and (missing := schema.unfilled - arguments.keys()):
+            raise self._unfilled(min(missing))
         for name in filter(arguments.__contains__, schema.converters):
             raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}")
             unpack = _UNPACK.get(schema.signature.parameters[name].kind)
@@ -367,15 +366,12 @@ class Signature:
             if (value := getattr(filled, name)) is not UNSET:
                 setattr(filled, name, _dump(converter, value, f"{self._name}: {name}"))
             elif name in schema.unfilled:
-                self._warn_of_unfilled(schema, name)
+                raise self._unfilled(name)
 
-    def _warn_of_unfilled(self, schema: ArgumentSchema, name: str) -> None:
-        schema.unfilled.discard(name)
-        log.warning(
-            "%s gets the Depends object itself as %s, because a job has no request that resolves it: "
-            "pass the argument, or declare a session or a client with @app.resource",
-            self._name,
-            name,
+    def _unfilled(self, name: str) -> ArgumentsError:
+        return ArgumentsError(
+            f"{self._name} would get the Depends object itself as {name}, because a job has no request that resolves it: "
+            "pass the argument, or remove the parameter and get a session or a client from @app.resource"
         )
 
     def _load_converted(self, schema: ArgumentSchema, found: dict[str, Any]) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping
 from contextlib import suppress
+from copy import copy
 from difflib import get_close_matches
 from typing import Any
 
@@ -104,6 +105,9 @@ class Config:
         """Return a task's options: its entry in `tasks` overrides its decorator, which overrides `defaults`."""
         own = {**declared, **self.tasks.get(task.module_path, {})}
         merged = with_defaults(own, [self.defaults], is_coroutine=iscoroutinefunction(task.func))
+        for name in {"concurrency", "rate"} & (merged.keys() - own.keys()):  # an app refuses one unnamed Limit on two tasks
+            limits = merged[name]
+            merged[name] = [copy(each) for each in limits] if isinstance(limits, list | tuple) else copy(limits)
         only_own = own.keys() & {"name", *CALL_DEFAULTS}
         return {name: value for name, value in merged.items() if name in TASK_OPTIONS or name in only_own}
 

@@ -11,7 +11,7 @@ from typing import Any
 from msgspec import MsgspecError, Raw
 from msgspec.json import Decoder
 
-from rota.codec.cells.values import OMIT, CellType, warn_once
+from rota.codec.cells.values import OMIT, CellType
 from rota.codec.typed_json import MAX_DEPTH, RefusedJson, check_typed
 from rota.codec.values import brief
 from rota.errors import ArgumentsError
@@ -66,7 +66,7 @@ class JsonRows:
             if first[0].error:
                 first[0].error += f"; {_WHOLE_TABLE}"
             elif any(kind.takes_text for _, kind in types.values()):  # no annotation has confirmed the objects
-                warn_once(_WHOLE_TABLE)
+                first[0].error = f"{_WHOLE_TABLE}; if it is one row, put it between [ and ]"
         yield from first
         yield from rows
 

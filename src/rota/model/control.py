@@ -9,7 +9,7 @@ from types import FrameType
 from typing import Any
 
 from rota._utils.celery_hints import hint_keywords
-from rota._utils.clock import SECOND, Micros, to_delay
+from rota._utils.clock import SECOND, Micros, to_time_left
 from rota._utils.durations import format_duration
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
@@ -67,7 +67,7 @@ class Retry(JobControl):
         limit: bool | str = False,
     ) -> None:
         super().__init__(reason)
-        self.wait: Micros | None = None if after is None else to_delay(after, "after")
+        self.wait: Micros | None = None if after is None else to_time_left(after, "after")
         self.limit = _checked_limit(limit)
 
 
@@ -102,7 +102,7 @@ class Snooze(JobControl):
 
     def __init__(self, delay: float | timedelta | str, *, limit: bool | str = False) -> None:
         self._limit = _checked_limit(limit)
-        self.wait: Micros = max(to_delay(delay, "delay"), SECOND // 10)
+        self.wait: Micros = max(to_time_left(delay, "delay"), SECOND // 10)
         super().__init__(f"snoozed for {format_duration(self.wait / SECOND)}")
 
 

@@ -262,14 +262,19 @@ def options():
         assert "shop.tasks.too_slow" in dict(app._limit_registry.concurrency_limits)
     assert app._limit_registry.concurrency_limits == []
 
-    changed = {"defaults": {"retry": 0}, "tasks": {"shop.tasks.count_orders": {"at_most_once": True}}}
+    changed = {"defaults": {"retry": "0s"}, "tasks": {"shop.tasks.count_orders": {"at_most_once": True}}}
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
         misfit = drained(tasks.count_orders.enqueue(no_such_parameter=1))
         assert (misfit.status, misfit.attempts, app.tasks["shop.tasks.count_orders"].at_most_once) == ("FAILED", 1, True)
-    changed = {"defaults": {"at_most_once": True}, "tasks": {"shop.tasks.count_orders": {"retry": 5}}}
+    changed = {"defaults": {"at_most_once": True}, "tasks": {"shop.tasks.count_orders": {"retry": "5s"}}}
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
         assert [app.tasks[f"shop.tasks.{name}"].at_most_once for name in ("echo", "count_orders")] == [True, False]
-    assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry=5), tasks.echo.func)
+    assert "contradicts" in raises(api.InvalidTask, api.task_with_options(at_most_once=True, retry="5s"), tasks.echo.func)
+
+    changed = {"defaults": {"concurrency": Limit(2)}, "tasks": {"shop.tasks.echo": {"retry": 5}}}
+    with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
+        assert all(app.tasks[f"shop.tasks.{name}"].limits for name in ("flaky", "count_orders"))
+        assert "not a number of retries" in raises(Exception, tasks.echo.enqueue)
 
     changed = {"tasks": {"shop.tasks.echo": {"version": 2}}}
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
@@ -357,7 +362,7 @@ def autocommit_off():
 
 
 def steps_follow_a_transaction_without_autocommit():
-    @app.task(name="order_by_hand", retry=0)
+    @app.task(name="order_by_hand", retry="0s")
     def order():
         with without_autocommit():
             current_job().step("order", lambda: Order.objects.create(item="book").pk)
@@ -549,7 +554,7 @@ def stored_schedules():
         assert app.pause_schedule(tasks.echo)
         raise ZeroDivisionError
     assert app.schedules() == [saved]
-    asyncio.run(tasks.echo.asave_schedule(Every("1h")))
+    asyncio.run(tasks.echo.asave_schedule(Every("1h", name="default")))
     assert (app.schedules()[0].cron, app.delete_schedule(tasks.echo), app.schedules()) == ("@every 1h", True, [])
 
 

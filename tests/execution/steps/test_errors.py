@@ -245,7 +245,7 @@ def test_a_suspension_forgets_no_unread_error(clocked, clock):
 
 
 def test_an_error_does_not_free_the_name_of_a_replayed_step(memory):
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def order() -> None:
         job = current_job()
         job.step("book", int)

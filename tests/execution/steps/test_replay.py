@@ -162,7 +162,7 @@ def test_a_cancelled_wait_hands_no_outcome_to_the_task(parts, may_return):
 def test_a_strict_task_that_skips_a_saved_step_fails_before_it_calls_a_new_one(memory):
     calls = []
 
-    @memory.task(strict_steps=True, retry=0)
+    @memory.task(strict_steps=True, retry="0s")
     def order() -> None:
         name = f"charge {current_job().attempt}"
         current_job().step(name, calls.append, name)

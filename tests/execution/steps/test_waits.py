@@ -124,7 +124,7 @@ def test_a_gather_of_jobs_that_run_at_most_once_is_marked_before_any_starts(memo
 def test_a_gather_that_saved_only_its_size_refuses_more_calls(memory):
     child = memory.task(lambda: None, name="child")
 
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def parent() -> None:
         if current_job().attempt == 1:
             current_job().step("all", lambda: {"jobs": 0})  # as earlier releases saved a gather
@@ -241,7 +241,7 @@ def test_a_gather_whose_last_job_ends_just_at_its_timeout_cancels_nothing(memory
 def test_a_stop_request_while_a_step_waits_to_begin_keeps_its_function_from_being_called(memory, monkeypatch):
     calls, save = [], memory.store.append_step
 
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def order() -> None:
         job = current_job()
         if job.attempt == 1:

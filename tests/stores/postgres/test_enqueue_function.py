@@ -219,7 +219,7 @@ def test_the_last_call_wins_with_the_documented_privileges_and_no_call_fails_wit
     def send(version):
         return enqueue(db, f"'t', '[{version}]', key => 'k'")
 
-    @app.task(name="t", key=lambda version: "k", replace=True, retry=0)
+    @app.task(name="t", key=lambda version: "k", replace=True, retry="0s")
     def index(version):
         ran.append(version)
         if version == 2:

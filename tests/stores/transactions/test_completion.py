@@ -28,7 +28,7 @@ async def finish(own: Own, **result: object) -> None:
 
 
 def test_the_commit_finishes_the_job_and_a_rollback_does_not(shop: Shop, on: On) -> None:
-    @shop.app.task(name="pay", retry=0, keep_result=True)
+    @shop.app.task(name="pay", retry="0s", keep_result=True)
     def pay(order_id: int) -> str:
         async def use(own: Own) -> None:
             async with own.transaction():

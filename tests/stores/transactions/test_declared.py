@@ -344,7 +344,7 @@ def test_a_function_that_commits_after_an_error_fails_the_job(sqlite_shop: Shop)
             finally:
                 session.commit()
 
-    job = sqlite_shop.app.task(name="work", retry=0)(lambda: (db.get(), fail(Undone()))).enqueue()
+    job = sqlite_shop.app.task(name="work", retry="0s")(lambda: (db.get(), fail(Undone()))).enqueue()
     sqlite_shop.app.drain()
     assert ("not in `finally`" in job.refresh().reason, job.attempt) == (True, 1)
 
@@ -570,7 +570,7 @@ def test_concurrent_steps_share_one_connection(kind: str, request: pytest.Fixtur
         await asyncio.sleep(0)
         return number
 
-    @app.task(keep_result=True, retry=0, strict_steps=True)
+    @app.task(keep_result=True, retry="0s", strict_steps=True)
     async def fan_out() -> list[int]:
         job = current_job()
         steps = [job.astep(f"pay {n}", pay, n) for n in range(6)] + [job.astep("plain", asyncio.sleep, 0, -1)]

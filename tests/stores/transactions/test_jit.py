@@ -137,7 +137,7 @@ def test_nothing_is_compiled_on_the_callers_connection(server: PostgresServer, u
 
     with Rota(url) as app:
 
-        @app.task(name="pay", retry=0)
+        @app.task(name="pay", retry="0s")
         def pay(number: int) -> None:
             run(finish_twice)
 

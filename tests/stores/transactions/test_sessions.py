@@ -36,7 +36,7 @@ def test_a_step_whose_change_was_rolled_back_runs_again(postgres_shop: Shop, cha
         with Session(engine) as session, session.begin():
             session.add(Order(number=1))
 
-        @app.task(retry=0)
+        @app.task(retry="0s")
         def work() -> None:
             with Session(engine) as session, session.begin(), app.within(session):
                 current_job().step("act", lambda: act(session))

@@ -47,7 +47,7 @@ def test_step_within_raises_once_the_claim_is_lost(request, kind, since):
 def test_a_step_runs_again_after_a_rollback_and_never_after_a_commit(sqlite_shop):
     shop, calls = sqlite_shop, []
 
-    @shop.app.task(name="pay", retry=0)
+    @shop.app.task(name="pay", retry="0s")
     def pay() -> None:
         with connect(shop) as own:
             for fails in (True, False) if current_job().attempt == 1 else (False,):
@@ -84,7 +84,7 @@ def test_a_committed_step_gives_the_job_its_attempts_back(sqlite_shop):
 def test_finish_within_is_refused_if_a_strict_task_skipped_a_saved_step(sqlite_shop):
     shop = sqlite_shop
 
-    @shop.app.task(name="pay", retry=0, strict_steps=True)
+    @shop.app.task(name="pay", retry="0s", strict_steps=True)
     def pay() -> None:
         if current_job().attempt == 1:
             current_job().step("charge", int)

@@ -57,7 +57,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
 def test_a_caught_error_and_a_repeated_transaction(shop, on):
     calls = []
 
-    @shop.app.task(name="pay", retry=0)
+    @shop.app.task(name="pay", retry="0s")
     def pay() -> None:
         async def use(own):
             async def ship():
@@ -91,7 +91,7 @@ def test_a_caught_error_and_a_repeated_transaction(shop, on):
 def test_a_step_that_wrote_nothing_outlasts_the_rollback(postgres_shop):
     app, calls = postgres_shop.app, []
 
-    @app.task(name="pay", retry=0)
+    @app.task(name="pay", retry="0s")
     def pay() -> None:
         with psycopg.connect(postgres_shop.url) as connection, app.within(connection):
             connection.execute("select 1")

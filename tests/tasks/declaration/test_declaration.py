@@ -158,7 +158,7 @@ def test_unusual_names_are_accepted(app: Rota, name: str) -> None:
     [
         (None, never),
         (False, never),
-        (5, Fixed(5)),
+        (30, Fixed(30)),
         (timedelta(hours=1), Fixed(timedelta(hours=1))),
         ([1, 2], Waits((1, 2))),
     ],

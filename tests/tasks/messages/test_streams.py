@@ -79,7 +79,7 @@ def test_a_repeated_step_emits_under_a_new_claim_and_a_saved_one_emits_nothing(a
         if word == "b" and not current_job().excused and current_job().attempt == 1:
             raise ConnectionError
 
-    @app.task(retry=0)
+    @app.task(retry="0s")
     def talk() -> None:
         for word in "ab":
             current_job().step(f"say {word}", say, word)

@@ -258,7 +258,7 @@ def test_a_running_step_is_saved_when_a_sibling_raises_and_its_branch_stops_ther
         if await effects.do("flaky", 0.05) and effects.count("flaky") == 1:
             raise OSError
 
-    @app.task(strict_steps=True, retry=1)
+    @app.task(strict_steps=True, retry="1s")
     async def order() -> None:
         await asyncio.gather(mail(), current_job().astep("flaky", flaky), current_job().asleep("sleep", "1m"))
 

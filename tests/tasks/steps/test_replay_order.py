@@ -72,7 +72,7 @@ def test_a_race_between_two_retried_steps_keeps_its_winner(timed):
             raise ConnectionError
         return name
 
-    @timed.task(keep_result=True, retry=0)
+    @timed.task(keep_result=True, retry="0s")
     async def order() -> str:
         job = current_job()
         runs.append(job.attempt)
@@ -109,7 +109,7 @@ def test_a_race_beside_a_retried_step_does_not_succeed_with_another_winner(timed
         if len(runs) == 1:
             raise ConnectionError
 
-    @timed.task(keep_result=True, retry=0)
+    @timed.task(keep_result=True, retry="0s")
     async def order() -> str:
         job = current_job()
         runs.append(job.attempt)

@@ -68,7 +68,7 @@ def test_a_caught_error_is_raised_again_without_the_call(app, shop):
 
 
 def test_an_error_that_was_compensated_fails_the_job_at_once_and_in_a_manual_retry(memory, shop):
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def order() -> None:
         try:
             current_job().step("ship", shop.ship)
@@ -86,7 +86,7 @@ def test_an_error_that_was_compensated_fails_the_job_at_once_and_in_a_manual_ret
 
 
 def test_an_error_that_no_step_follows_is_retried(memory, shop):
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     def order() -> None:
         try:
             current_job().step("ship", shop.ship)
@@ -135,12 +135,12 @@ def test_a_concurrent_step_does_not_make_an_error_caught(memory, shop, how):
             for future in [pool.submit(job.step, name, call) for name, call in calls.items()]:
                 future.result()
 
-    job = memory.task(name="t", retry=0)(locals()[how]).enqueue()
+    job = memory.task(name="t", retry="0s")(locals()[how]).enqueue()
     assert (run_to_end(memory, job).status, shop.log) == ("succeeded", ["pack", "mail", "ship"])
 
 
 def test_concurrent_compensation_makes_a_returned_error_caught(memory, shop):
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     async def order() -> None:
         job = current_job()
         [error] = await asyncio.gather(job.astep("ship", shop.aship), return_exceptions=True)
@@ -238,7 +238,7 @@ def test_concurrent_steps_are_replayed_in_their_first_order(memory):
 
 
 def test_an_error_that_nobody_has_awaited_is_retried(memory, shop):
-    @memory.task(retry=0)
+    @memory.task(retry="0s")
     async def order() -> None:
         job = current_job()
         shipping = asyncio.create_task(job.astep("ship", shop.aship))
@@ -623,7 +623,7 @@ def test_a_step_is_saved_with_the_block_that_it_enqueued_in(app, shop, is_async)
             block()
         await current_job().asleep("wait", 60)
 
-    job = run_to_end(app, app.task(name="order", retry=0)(awaiting if is_async else blocking).enqueue())
+    job = run_to_end(app, app.task(name="order", retry="0s")(awaiting if is_async else blocking).enqueue())
     assert (job.status, shop.log, len(app.jobs(task="receipt"))) == ("succeeded", ["charge"], 1)
 
 

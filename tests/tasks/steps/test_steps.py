@@ -30,7 +30,7 @@ def test_a_later_attempt_gets_the_saved_value_with_its_type(app):
         calls.append(order)
         return date(2030, 1, order)
 
-    @app.task(retry=0)
+    @app.task(retry="0s")
     def checkout(order: int) -> None:
         seen.append((current_job().step("charge", charge, order), current_job().step("nothing", calls.append, "once")))
         if current_job().attempt < 3:
@@ -49,7 +49,7 @@ def test_concurrent_async_steps_each_get_their_own_value(app):
         await asyncio.sleep(0.01 * (3 - n))
         return n * 10
 
-    @app.task(retry=0, keep_result=True)
+    @app.task(retry="0s", keep_result=True)
     async def collect() -> list[int]:
         job = current_job()
         order = (1, 2) if job.attempt == 1 else (2, 1)

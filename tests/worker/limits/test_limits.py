@@ -259,7 +259,7 @@ def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, st
 def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None:
     told = threading.Event()
 
-    @app.task(rate="2/s", retry=0)
+    @app.task(rate="2/s", retry="0s")
     def call() -> None:
         if not told.is_set():
             told.set()

@@ -35,33 +35,33 @@ with open(LEDGER + ".loaded", "a") as told:
     told.write(f"{os.getpid()}\\n")
 
 
-@app.task(name="quick", retry=0)
+@app.task(name="quick", retry="0s")
 def quick() -> None:
     with noted(LEDGER):
         pass
 
 
-@app.task(name="until", retry=0)
+@app.task(name="until", retry="0s")
 def until(path: str) -> None:
     with noted(LEDGER):
         while not os.access(path, os.F_OK):
             time.sleep(0.01)
 
 
-@app.task(name="single", retry=0, concurrency=1)
+@app.task(name="single", retry="0s", concurrency=1)
 def single(path: str) -> None:
     with noted(LEDGER):
         while not os.access(path, os.F_OK):
             time.sleep(0.01)
 
 
-@app.task(name="die", retry=0)
+@app.task(name="die", retry="0s")
 def die() -> None:
     with noted(LEDGER):
         os.kill(os.getpid(), 9)
 
 
-@app.task(name="leave", retry=0)
+@app.task(name="leave", retry="0s")
 def leave() -> None:
     with noted(LEDGER):
         os._exit(0)

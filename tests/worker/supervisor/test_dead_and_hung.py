@@ -125,13 +125,13 @@ from rota.worker.slots import Slots
 app = Rota(os.environ["SHOP_URL"])
 
 
-@app.task(name="deadlock", retry=0)
+@app.task(name="deadlock", retry="0s")
 def deadlock() -> None:
     [slots] = [each for each in gc.get_objects() if isinstance(each, Slots)]
     slots._lock.acquire()
 
 
-@app.task(name="quick", retry=0)
+@app.task(name="quick", retry="0s")
 def quick() -> None:
     with noted(os.environ["SHOP_LEDGER"]):
         pass
@@ -169,7 +169,7 @@ from rota import Rota
 app = Rota(os.environ["SHOP_URL"])
 
 
-@app.task(name="hog", retry=0)
+@app.task(name="hog", retry="0s")
 def hog() -> None:
     with noted(os.environ["SHOP_LEDGER"]):
         ctypes.PyDLL(None).usleep(2_000_000)

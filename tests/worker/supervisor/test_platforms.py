@@ -27,7 +27,7 @@ from rota import Rota
 app = Rota(os.environ["SHOP_URL"])
 
 
-@app.task(name="orphan", retry=0)
+@app.task(name="orphan", retry="0s")
 def orphan(path: str) -> None:
     # A program that starts another and ends: what it leaves behind becomes a child of process 1.
     code = "import subprocess, sys; subprocess.Popen([sys.executable, '-c', f'open({sys.argv[1]!r}, \\"w\\")'])"

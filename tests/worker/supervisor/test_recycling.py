@@ -24,7 +24,7 @@ app = Rota(os.environ["SHOP_URL"])
 kept = []
 
 
-@app.task(name="leak", retry=0)
+@app.task(name="leak", retry="0s")
 def leak(megabytes: int) -> None:
     with noted(os.environ["SHOP_LEDGER"]):
         kept.append(b"x" * (megabytes * 1_000_000))

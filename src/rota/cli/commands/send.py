@@ -20,7 +20,7 @@ from rota.cli.commands.jobs.wait import exit_with_outcome
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
-from rota.cli.params import duration, timestamp
+from rota.cli.params import time_left, timestamp
 from rota.codec import Signature, encode_untyped
 from rota.codec.json_values import encode_json
 from rota.codec.typed_json import RefusedJson
@@ -38,7 +38,7 @@ class _KeyUntil(click.Choice):  # type: ignore[type-arg]  # generic only in newe
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> Any:
         try:
-            return value if value in self.choices else duration(value)
+            return value if value in self.choices else time_left(value)
         except click.BadParameter:
             self.fail(f"{value!r} is not {', '.join(self.choices)} or a duration such as 24h", param, ctx)
 
@@ -57,7 +57,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
 @click.option("--kwargs", metavar="JSON", help="Keyword arguments as a JSON object.")
 @click.option("--queue", help="Queue for the job. Default: the task's queue.")
 @click.option("--priority", type=int, help="Higher runs first. Default: the task's priority.")
-@click.option("--delay", type=duration, help="Run the job after this delay, such as 90s or 1h30m.")
+@click.option("--delay", type=time_left, help="Run the job after this delay, such as 90s or 1h30m.")
 @click.option("--run-at", type=timestamp, metavar="TIMESTAMP", help="Run the job at this time, such as 2030-01-31T09:00+01:00.")
 @click.option("--key", help="Unique key: enqueue nothing if a job of this task holds it.")
 @click.option(
@@ -67,8 +67,8 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
     help="When the key is released: finished (the default), started, forever, or after a duration such as 24h.",
 )
 @click.option("--replace", is_flag=True, help="Debounce: replace the waiting job that has the key, and restart its delay.")
-@click.option("--max-delay", type=duration, help="With --replace: the longest delay after the first call.")
-@click.option("--expires", type=duration, help="Cancel the job if it has not started this long after it is due.")
+@click.option("--max-delay", type=time_left, help="With --replace: the longest delay after the first call.")
+@click.option("--expires", type=time_left, help="Cancel the job if it has not started this long after it is due.")
 @click.option("--after", multiple=True, metavar="ID", help="Wait until this job has succeeded. Can be repeated.")
 @click.option("--when", type=click.Choice(["succeeded", "ended"]), help="How the jobs of --after must end. Default: succeeded.")
 @click.option("--sequence", help="Run after all earlier jobs of this sequence.")
@@ -77,7 +77,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
 @click.option(
     "--metadata", multiple=True, metavar="NAME=VALUE", callback=_metadata, help="Tag the job for searches. Can be repeated."
 )
-@click.option("--timeout", type=duration, help="Maximum duration of an attempt. Default: the task's.")
+@click.option("--timeout", type=time_left, help="Maximum duration of an attempt. Default: the task's.")
 @click.option("--max-attempts", type=click.IntRange(min=1), help="Maximum attempts, including the first. Default: the task's.")
 @click.option(
     "--from",
@@ -133,7 +133,7 @@ def send(
     if source is not None:
         send_rows(ctx, app, name, named, options)
         return
-    _warn_file_arguments(args)
+    _refuse_file_arguments(args)
     job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
     replaces = options["replace"] or (job.existed and app._client.defaults(name).replace)
     if not job.existed or replaces:
@@ -166,12 +166,12 @@ def _check_options(ctx: click.Context) -> None:
             raise click.UsageError(f"{param.opts[0]} applies to a file of rows: add --from FILE")
 
 
-def _warn_file_arguments(args: tuple[str, ...]) -> None:
-    """Warn about `-` and `@rows.csv`, which other programs read as files."""
+def _refuse_file_arguments(args: tuple[str, ...]) -> None:
+    """Refuse `-` and `@rows.csv`, which other programs read as files."""
     for arg in args:
         if arg == "-" or (arg.startswith("@") and arg.lower().endswith((".csv", ".tsv", ".json", ".jsonl", ".ndjson", ".txt"))):
             hint = f"for a job per row, use --from {shlex.quote(arg.removeprefix('@'))}"
-            echo(f"rota: {arg!r} is sent as a string; {hint}", err=True)
+            raise click.UsageError(f"{arg!r} would be sent as a string: {hint}; to send this text, use --json-args")
 
 
 def parse_call(args: tuple[str, ...], json_args: str | None, kwargs: str | None) -> tuple[list[Any], dict[str, Any]]:
@@ -189,7 +189,7 @@ def as_declared(app: Rota, name: str, args: tuple[str, ...], parsed: list[Any]) 
     if not args or name not in app.tasks:
         return parsed
     signature = app.tasks[name].signature
-    _warn_named_arguments(signature, args)
+    _refuse_named_arguments(signature, args)
     return [_as_annotated(signature, index, arg, parsed[index]) for index, arg in enumerate(args)]
 
 
@@ -212,12 +212,15 @@ def _warn_unknown_task(app: Rota, name: str) -> None:
     echo(f"rota: unknown task {name!r}: the job will wait until a worker declares it{suggestion}", err=True)
 
 
-def _warn_named_arguments(signature: Signature, args: tuple[str, ...]) -> None:
-    """Warn about `name=value`, which looks like a keyword argument but is sent as a positional string."""
+def _refuse_named_arguments(signature: Signature, args: tuple[str, ...]) -> None:
+    """Refuse `name=value`, which looks like a keyword argument but would be sent as a positional string."""
     for arg in args:
         name, equals, _ = arg.partition("=")
         if equals and signature.has_parameter(name):
-            echo(f"""rota: {arg!r} is a positional argument; to set {name}, use --kwargs '{{"{name}": …}}'""", err=True)
+            raise click.UsageError(
+                f"""{arg!r} would be a positional argument: to set {name}, use --kwargs '{{"{name}": …}}'; """
+                "to send this text, use --json-args"
+            )
 
 
 def _as_annotated(signature: Signature, position: int, text: str, parsed: Any) -> Any:

@@ -136,12 +136,11 @@ class CellType:
                 return text
             if type(value) in (int, float) and self._members == [timedelta]:
                 if value and self._unit is None:
-                    warn_once(
-                        "a number for a timedelta is read as seconds, but pandas writes milliseconds: pass --duration-unit "
-                        "seconds or --duration-unit milliseconds"
-                    )
-                if self._unit is not None:
-                    return self.read(text)
+                    raise ArgumentsError(
+                        f"{text} could be seconds, or milliseconds as pandas writes them: pass --duration-unit seconds or "
+                        "--duration-unit milliseconds"
+                    ) from None
+                return self.read(text)
             if not self._registered and (whole := re.fullmatch(r"(-?\d+)(?:\.0+)?", text)):  # pandas writes 42.0
                 return self.read(whole[1])
             raise ArgumentsError(f"{brief(text)} {error}") from None

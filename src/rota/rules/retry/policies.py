@@ -7,7 +7,8 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 
-from rota._utils.clock import Micros, to_delay, to_duration
+from rota._utils.clock import Micros, to_duration, to_time_left
+from rota._utils.durations import format_duration
 from rota._utils.signatures import read_signature
 from rota._utils.text import safe_repr
 from rota.codec import clean, failure_of
@@ -26,6 +27,8 @@ from rota.rules.retry import (
 
 WaitFunction = Callable[[int, BaseException], Duration | None]
 """A user's retry function. It returns the delay in seconds or as a `timedelta`, or `None` for no retry."""
+
+_MAX_LIKELY_RETRIES = 10
 
 
 @dataclass(frozen=True)
@@ -48,6 +51,12 @@ class Exponential:
         if isinstance(self.factor, bool) or not isinstance(self.factor, int | float) or not self.factor >= 1:
             raise ConfigError(
                 f"Exponential(factor={safe_repr(self.factor)}): delays must not shrink, so factor must be 1 or more"
+            )
+        base, cap = in_seconds(self.base), in_seconds(self.cap)
+        if base > cap or base == cap == self.cap == Exponential.cap:
+            raise ConfigError(
+                f"Exponential({safe_repr(self.base)}) would always wait {format_duration(cap)}, which is its cap: pass a "
+                "larger cap, or use Fixed"
             )
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
@@ -164,7 +173,7 @@ class FunctionPolicy:
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros | None:
         try:
             result = self.function(attempt, error)
-            return None if result is None else to_delay(result, "its return value")
+            return None if result is None else to_time_left(result, "its return value")
         except Exception as problem:
             failure = failure_of(problem)
             raise BadWait(
@@ -172,6 +181,28 @@ class FunctionPolicy:
                 f"({failure.type}: {clean(failure.message, 300)}); using the default policy's delay",
                 fallback=Polynomial().wait(attempt, error, dice),
             ) from problem
+
+
+def retry_mistake(given: object, attempts: int) -> str | None:
+    """Describe how a `retry` would be misread if `max_attempts` is not set, so that the default of `attempts` applies."""
+    if type(given) is int and given <= _MAX_LIKELY_RETRIES:
+        return (
+            f'retry={given} is a delay in seconds, not a number of retries: write retry="{given}s" for that delay, or '
+            f"replace it with max_attempts={given + 1} for {given or 'no'} {'retry' if given == 1 else 'retries'}"
+        )
+    if (delays := _most_delays(policy_of(given))) >= attempts:
+        return (
+            f"retry has {delays} delays, but {attempts} attempts use only the first {attempts - 1}: "
+            f"add max_attempts={delays + 1}"
+        )
+    return None
+
+
+def _most_delays(policy: object) -> int:
+    """Return the length of the longest list of delays in a policy."""
+    if isinstance(policy, ByError):
+        return max(_most_delays(each) for each in (*policy.cases.values(), policy.otherwise))
+    return len(policy.seconds) if isinstance(policy, Waits) else 0
 
 
 def policy_of(given: object) -> RetryPolicy:

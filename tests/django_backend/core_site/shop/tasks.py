@@ -125,7 +125,7 @@ def plain(order: UUID) -> list[str]:
 charges = []
 
 
-@task_with_options(retry=0)
+@task_with_options(retry="0s")
 def checkout():
     job = current_job()
     with transaction.atomic():

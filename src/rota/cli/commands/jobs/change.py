@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from datetime import datetime
+from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
 from typing import Any
@@ -44,7 +44,7 @@ from rota.cli.commands.jobs.filters import (
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
-from rota.cli.params import duration, timestamp
+from rota.cli.params import time_left, timestamp
 from rota.model import FINAL, TRANSITIONS, Changed, JobRow, State, Transition
 from rota.rules.options import EDIT_FINISHED, edit_of
 from rota.stores.previews import previews
@@ -216,7 +216,7 @@ def delete(ctx: click.Context, **options: Any) -> None:
 @click.command(short_help="Change the priority, queue or run time of waiting jobs.")
 @click.option("--priority", type=int, help="New priority. Higher runs first.")
 @click.option("--queue", "to_queue", help="Move the jobs to this queue.")
-@click.option("--delay", type=duration, help="Run the jobs after this delay, such as 90s. Use 0 for now.")
+@click.option("--delay", type=time_left, help="Run the jobs after this delay, such as 90s. Use 0 for now.")
 @click.option(
     "--run-at", type=timestamp, metavar="TIMESTAMP", help="Run the jobs at this time, such as 2030-01-31T09:00+01:00."
 )
@@ -226,7 +226,7 @@ def edit(
     ctx: click.Context,
     priority: int | None,
     to_queue: str | None,
-    delay: float | None,
+    delay: timedelta | None,
     run_at: datetime | None,
     **options: Any,
 ) -> None:
