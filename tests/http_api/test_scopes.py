@@ -1,6 +1,7 @@
 """The caller of a restricted grant reaches no job but its own."""
 
 from contextvars import ContextVar
+from dataclasses import replace
 
 import pytest
 from starlette.testclient import TestClient
@@ -239,6 +240,17 @@ def test_a_grant_fixes_arguments(app, quote, call, status):
     assert client.post("/v1/tasks/quote/jobs", json=call).status_code == status
     app.drain()
     assert [job.to_dict()["result"] for job in app.jobs()] == ["price for acme"] * (status == 201)
+
+
+@pytest.mark.parametrize(("terms", "status"), [({}, 404), ({"own": False}, 200)])
+def test_a_grant_that_fixes_arguments_reaches_only_its_users_jobs(app, quote, terms, status):
+    def authorize(request):
+        user = request.headers["User"]
+        return replace(Grant(user, **terms), arguments={"customer": user})
+
+    client = TestClient(Api(app, authorize=authorize))
+    path = client.post("/v1/tasks/quote/jobs", json={}, headers={"User": "acme"}).headers["Location"]
+    assert [client.get(path, headers={"User": user}).status_code for user in ("acme", "bolt")] == [200, status]
 
 
 def test_a_misspelt_fixed_argument_refuses_the_call(app):

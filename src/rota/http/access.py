@@ -31,7 +31,8 @@ class Grant:
     A grant that leaves out an action or a task, or has `own` or `arguments`, is restricted. The keys, sequences and fairness
     keys that its calls pass are then the user's own, and `after` takes only jobs that the user enqueued or may read.
 
-    - `own`: every action covers only the jobs that this user has enqueued under a restricted grant.
+    - `own`: every action covers only the jobs that this user has enqueued under a restricted grant. The default is
+      true for a grant with `arguments`.
     - `arguments`: the values, by parameter name, that each of the user's calls gets. A call cannot pass other values.
     - `options`: the only options that a call may pass. A restricted grant allows `metadata` only if it is listed here.
     - `shared`: those of `"key"`, `"sequence"`, `"fair"` and `"after"` that may name the work of others all the same.
@@ -46,7 +47,7 @@ class Grant:
     tasks: Collection[str] | None = None
     options: Collection[str] | None = None
     shared: Collection[str] = ()
-    own: bool = False
+    own: bool | None = None
     arguments: Mapping[str, object] | None = None
 
     def __post_init__(self) -> None:
@@ -59,9 +60,9 @@ class Grant:
         for name, given, known in (("options", self.options or (), OPTIONS), ("shared", self.shared, SCOPED_OPTIONS)):
             if isinstance(getattr(self, name), str) or not set(given) <= set(known):
                 raise ConfigError(f"{name}={given!r}: pass a list of these: {', '.join(known)}")
-        if not isinstance(self.own, bool):
+        if not isinstance(self.own, bool | None):
             raise ConfigError(f"own={self.own!r}: pass True or False")
-        if self.own and not self.user:
+        if self.only_own_jobs and not self.user:
             raise ConfigError("user='' would make all callers without a name share their jobs: pass the caller's name")
         try:
             msgspec.convert(msgspec.to_builtins(self.arguments and {**self.arguments}), dict[str, object] | None)
@@ -73,8 +74,12 @@ class Grant:
         return not self.covers_all_jobs or bool(self.arguments) or len(set(self.actions)) < len(ACTIONS)
 
     @property
+    def only_own_jobs(self) -> bool:
+        return bool(self.arguments) if self.own is None else self.own
+
+    @property
     def covers_all_jobs(self) -> bool:
-        return self.tasks is None and not self.own
+        return self.tasks is None and not self.only_own_jobs
 
     def allows_option(self, name: str) -> bool:
         """A start hook may select a tenant by a job's metadata, so a restricted grant must ask for that option."""

@@ -77,9 +77,8 @@ class Context:
 
     def require_all_jobs(self, what: str) -> None:
         if not self.grant.covers_all_jobs:
-            raise HttpError(
-                403, f"you are granted only {'your own jobs' if self.grant.own else 'some tasks'}, so you may not {what}"
-            )
+            granted = "your own jobs" if self.grant.only_own_jobs else "some tasks"
+            raise HttpError(403, f"you are granted only {granted}, so you may not {what}")
 
     async def refuse_undeclared(self, operation: Mapping[str, Any]) -> None:
         """Raise for a query parameter or a body that the route's OpenAPI operation does not declare."""

@@ -32,7 +32,7 @@ class MessageCall(msgspec.Struct, forbid_unknown_fields=True):
 
 async def post(context: Context) -> Response:
     context.require("signal", context.request.path_params["name"])
-    if not context.grant.scopes("key") and context.grant.own:
+    if not context.grant.scopes("key") and context.grant.only_own_jobs:
         raise HttpError(
             403, "you are granted only your own jobs, so you may not post to a shared key, whose job may be another's"
         )

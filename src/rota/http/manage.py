@@ -49,7 +49,7 @@ class RetryQuery(msgspec.Struct, forbid_unknown_fields=True):
 async def jobs(context: Context) -> Response:
     context.require("list")
     query = context.query(ListQuery)
-    if context.grant.own:
+    if context.grant.only_own_jobs:
         context.require("list", query.task)
         return await run_in_threadpool(_own_jobs, context, query)
     if query.task is None:

@@ -92,13 +92,13 @@ def owned(grant: Grant, job: NewJob) -> NewJob:
     if not grant.is_restricted:
         return job
     context = OWNER.add(job.context, owner_name(grant))
-    if grant.own and context.startswith(BATCH_PREFIX):  # the items of a call share its error and its progress note
+    if grant.only_own_jobs and context.startswith(BATCH_PREFIX):  # the items of a call share its error and its progress note
         context = in_subgroup(context, owner_name(grant))
     return replace(job, context=context)
 
 
 def permits(grant: Grant, action: Action, row: JobRow) -> bool:
-    return grant.allows(action, row.task) and (not grant.own or _owns(grant, row))
+    return grant.allows(action, row.task) and (not grant.only_own_jobs or _owns(grant, row))
 
 
 def may_follow(grant: Grant, parent: JobRow) -> bool:
