@@ -102,6 +102,17 @@ def test_an_installed_package_fails_only_its_own_tasks(app, tmp_path, is_the_tas
     assert job.refresh().status == ("failed" if is_the_task else "succeeded")
 
 
+def test_a_library_beside_the_applications_modules_is_known_by_its_record(app, tmp_path, monkeypatch):
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "retrying-1.0.dist-info").mkdir()
+    (tmp_path / "retrying-1.0.dist-info" / "RECORD").write_text("retrying.py,,\n")
+    body = "try: busy()\nexcept Exception: pass"
+    functions = {name: function_with(body, tmp_path / f"{name}.py") for name in ("retrying", "shop")}
+    jobs = app.task(name="work")(lambda name: functions[name]()).enqueue_many([("retrying",), ("shop",)])
+    app.drain()
+    assert [job.refresh().status for job in jobs] == ["succeeded", "failed"]
+
+
 def test_a_batch_may_catch_an_exception_to_return_it(app, caplog):
     @app.batch(size=1, wait=0)
     def index(numbers: list[int]):

@@ -219,6 +219,9 @@ class _Attempt:
         self._record.continued = args, kwargs
         raise Continue
 
+    def refuse(self, error: ConfigError) -> NoReturn:
+        raise error
+
     def emit(self, name: str, value: object) -> None:
         self._record.emitted.setdefault(name, []).append(value)
 

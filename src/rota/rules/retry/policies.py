@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import KW_ONLY, dataclass, field
 from datetime import timedelta
 
@@ -51,12 +51,6 @@ class Exponential:
         if isinstance(self.factor, bool) or not isinstance(self.factor, int | float) or not self.factor >= 1:
             raise ConfigError(
                 f"Exponential(factor={safe_repr(self.factor)}): delays must not shrink, so factor must be 1 or more"
-            )
-        base, cap = in_seconds(self.base), in_seconds(self.cap)
-        if base > cap or base == cap == self.cap == Exponential.cap:
-            raise ConfigError(
-                f"Exponential({safe_repr(self.base)}) would always wait {format_duration(cap)}, which is its cap: pass a "
-                "larger cap, or use Fixed"
             )
 
     def wait(self, attempt: int, error: BaseException, dice: float) -> Micros:
@@ -183,26 +177,35 @@ class FunctionPolicy:
             ) from problem
 
 
-def retry_mistake(given: object, attempts: int) -> str | None:
-    """Describe how a `retry` would be misread if `max_attempts` is not set, so that the default of `attempts` applies."""
-    if type(given) is int and given <= _MAX_LIKELY_RETRIES:
+def retry_mistake(given: object, default_attempts: int | None) -> str | None:
+    """Describe how a `retry` would be misread. `default_attempts` is `None` if `max_attempts` is set."""
+    if default_attempts and type(given) is int and given <= _MAX_LIKELY_RETRIES:
         return (
             f'retry={given} is a delay in seconds, not a number of retries: write retry="{given}s" for that delay, or '
             f"replace it with max_attempts={given + 1} for {given or 'no'} {'retry' if given == 1 else 'retries'}"
         )
-    if (delays := _most_delays(policy_of(given))) >= attempts:
-        return (
-            f"retry has {delays} delays, but {attempts} attempts use only the first {attempts - 1}: "
-            f"add max_attempts={delays + 1}"
-        )
+    for policy in _policies_in(policy_of(given)):
+        if isinstance(policy, Waits) and default_attempts and (delays := len(policy.seconds)) >= default_attempts:
+            return (
+                f"retry has {delays} delays, but {default_attempts} attempts use only the first {default_attempts - 1}: "
+                f"add max_attempts={delays + 1}"
+            )
+        if isinstance(policy, Exponential):
+            base, cap = in_seconds(policy.base), in_seconds(policy.cap)
+            if base > cap or base == cap == policy.cap == Exponential.cap:
+                return (
+                    f"Exponential({safe_repr(policy.base)}) would always wait {format_duration(cap)}, which is its cap: pass "
+                    "a larger cap, or use Fixed"
+                )
     return None
 
 
-def _most_delays(policy: object) -> int:
-    """Return the length of the longest list of delays in a policy."""
+def _policies_in(policy: object) -> Iterator[object]:
     if isinstance(policy, ByError):
-        return max(_most_delays(each) for each in (*policy.cases.values(), policy.otherwise))
-    return len(policy.seconds) if isinstance(policy, Waits) else 0
+        for each in (*policy.cases.values(), policy.otherwise):
+            yield from _policies_in(each)
+    else:
+        yield policy
 
 
 def policy_of(given: object) -> RetryPolicy:
