@@ -64,15 +64,6 @@ def test_a_confined_tenant_finds_only_its_own_jobs(memory):
     assert (is_confined(view), is_confined(tenant_view(memory.store, None))) == (True, False)
 
 
-def test_an_unconfined_tenant_finds_all_jobs_and_reports_the_foreign_ones(memory):
-    jobs = [scoped_job(tenant, new()) for tenant in (ACME, LATER_ACME, BETA)] + [new()]
-    memory.store.insert(jobs)
-    foreign = []
-    view = tenant_view(memory.store, Reach(ACME, foreign.append))
-    assert (len(view.find(Filter(), 9)), is_confined(view)) == (4, False)
-    assert {row.id for row in foreign} == {job.id for job in jobs[2:]}
-
-
 def test_tenants_share_no_key_sequence_or_batch():
     item = new(key="k", sequence="s", context=with_group(None, Group("f" * 32, 10, 0)))
     jobs = [scoped_job(tenant, item) for tenant in (ACME, LATER_ACME, Tenant("acme:%"))]

@@ -174,10 +174,6 @@ from django.db import connection
 
 from rota.django import app
 
-@app.on_enqueue
-def save_tenant(call):
-    call.metadata["tenant"] = connection.schema_name
-
 @app.on_start
 def enter_tenant(job):
     def enter():
@@ -202,21 +198,20 @@ leave_tenant.enqueue()
 tasks.work(tasks.run.enqueue(read))
 
 import shop.recipe
-assert "rota.W005" in str(django.core.checks.run_checks())
 results = []
 for task in (tasks.run, tasks.arun, tasks.isolated):
     for name in ("a", "b", "public"):
-        with schema_context(name), django.db.transaction.atomic():
-            results.append(task.enqueue(read))
+        with django.db.transaction.atomic():
+            results.append(task.using(metadata={"tenant": name}).enqueue(read))
 tasks.work(*results)
 
 django.test.utils.setup_test_environment()
 from rota.django.testing import drain
-with schema_context("a"):
-    results = [tasks.run.enqueue(read), tasks.arun.enqueue(read)]
+results = [task.using(metadata={"tenant": "a"}).enqueue(read) for task in (tasks.run, tasks.arun)]
 with schema_context("b"):
     drain()
-    print(*(app.get(each.id).result() for each in results), tasks.query(read))
+    restored = tasks.query(read)
+print(*(app.get(each.id).result() for each in results), restored)
 """
 INSTRUMENTED = """
 import asyncio, threading, time
@@ -298,7 +293,6 @@ assert sorted(hooked) == sorted(name for _, name in ran), hooked
 assert [app.get(reads[name].id).result() for name in "ab"] == ["a", "b"]
 assert isolated.result() == ["b", None]
 assert all("no longer exists" in app.get(each.id).row.reason for each in gone)
-assert "rota.W005" not in str(django.core.checks.run_checks())
 assert async_to_sync(note.aenqueue)("public").row.key == "public"
 
 from rota.django import task
@@ -319,9 +313,7 @@ with django.test.override_settings(TASKS={"default": {"BACKEND": "rota.django.Im
 @pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it")
 def test_django_tenants_with_own_hooks_and_with_instrument(postgres_server: PostgresServer, folder: Path) -> None:
     [guide] = [
-        code
-        for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL)
-        if "tenants.instrument(confine=True)" in code
+        code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "tenants.instrument()" in code
     ]
     (folder / "shop/recipe.py").write_text(RECIPE)
     (folder / "shop/guide.py").write_text(guide)

@@ -29,19 +29,16 @@ HOOKS = """
 import django.test.utils
 from queue import SimpleQueue
 from django_tenants.utils import schema_context
+from rota.django import tenants
+from shop.models import Client
 
 app.migrate()
 query("create schema a")
+with connection.schema_editor() as editor:
+    editor.create_model(Client)
+Client.objects.bulk_create([Client(schema_name="a")])
+tenants.instrument()
 seen = SimpleQueue()
-
-@app.on_enqueue
-def save_tenant(call):
-    call.metadata["tenant"] = connection.schema_name
-
-@app.on_start
-def enter_tenant(job):
-    enter = lambda: connection.set_schema(job.metadata["tenant"])
-    return sync_to_async(enter)() if app.tasks[job.task].is_coroutine else enter()
 
 def note(*_):
     seen.put((query("select current_schema()"), connection.in_atomic_block))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from contextlib import ExitStack
 from importlib.util import find_spec
 from pathlib import Path
 
@@ -12,6 +13,7 @@ from django_backend.core_project import database_of
 from django_backend.test_job_state import MODELS, folder
 from django_backend.user_project import python
 from support.postgres_servers import PostgresServer
+from support.stores import ready_url
 
 __all__ = ["folder"]
 
@@ -69,7 +71,7 @@ def run(postgres_server: PostgresServer, folder: Path, request: pytest.FixtureRe
     """Run a program after `SET_UP`, in a project with the tenants acme and bolt."""
     (folder / "shop/models.py").write_text(MODELS)
     shared = ["django_tenants", "django.contrib.contenttypes", "rota.django", "shop"]
-    with postgres_server.database() as url:
+    with postgres_server.database() as url, ExitStack() as stack:
         settings = {
             "DATABASES": {"default": database_of(url, ENGINE="django_tenants.postgresql_backend")},
             "DATABASE_ROUTERS": ["django_tenants.routers.TenantSyncRouter"],
@@ -82,7 +84,153 @@ def run(postgres_server: PostgresServer, folder: Path, request: pytest.FixtureRe
         if getattr(request, "param", None) == "own app":
             (folder / "own.py").write_text(f"from rota import Rota\napp = Rota({url!r})")
             settings["TASKS"] = {"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"app": "own.app"}}}
+        if getattr(request, "param", None) == "redis":
+            options = {"url": stack.enter_context(ready_url("redis", request, folder))}
+            settings["TASKS"] = {"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": options}}
         yield lambda program: python(folder, "-c", SET_UP + program, **settings)
+
+
+@on_both_apps
+def test_a_tenants_calls_are_refused_until_instrument(run: Callable[[str], str]) -> None:
+    run("""
+from django.core.exceptions import PermissionDenied
+from django.test import RequestFactory
+from rota.django.views import dashboard
+job, keyed = async_to_sync(note.aenqueue)("public"), note.using(key="k")
+calls = [
+    (note, "enqueue", "tenant"), (note, "enqueue_many", [("tenant",)]), (note, "save_schedule", nightly(), "tenant"),
+    (app, "send", "note", "tenant"), (app, "get", job.id), (app, "jobs"), (app, "stats"), (app, "schedules"),
+    (app, "delete_schedule", note, "nightly"), (app, "release_key", note, "k"), (job, "cancel"), (job, "signal", "go"),
+]
+with schema_context("acme"):
+    for owner, name, *args in calls:
+        for method in (getattr(owner, name), async_to_sync(getattr(owner, "a" + name))):
+            with raises(ConfigError, "call rota.django.tenants.instrument"):
+                method(*args)
+    for post in (keyed.post, async_to_sync(keyed.apost)):
+        with raises(ConfigError, "call rota.django.tenants.instrument"):
+            post("inbox", args=["tenant"])
+    with raises(PermissionDenied, "public schema"):
+        dashboard(RequestFactory().get("/", HTTP_HOST="127.0.0.1"))
+    with schema_context("public"):
+        note.enqueue("shared")
+        async_to_sync(keyed.apost)("inbox", args=["post"]).cancel()
+assert run_until(1) == [("public", "public"), ("shared", "public")], ran
+""")
+
+
+def test_a_job_is_awaited_while_djangos_thread_is_busy(run: Callable[[str], str]) -> None:
+    run("""
+import asyncio, threading
+from asgiref.sync import sync_to_async
+tenants.instrument()
+job = app.task(name="done", keep_result=True)(lambda: "done").using(metadata={"tenant": "acme"}).enqueue()
+app.drain()
+started, stop = threading.Event(), threading.Event()
+
+async def view():
+    busy = asyncio.create_task(sync_to_async(lambda: started.set() or stop.wait(20))())
+    await asyncio.to_thread(started.wait)
+    assert await (await job.await_()).aresult() == "done"
+    stop.set()
+    assert await busy
+
+with schema_context("acme"):
+    async_to_sync(view)()
+""")
+
+
+OWNERS = """
+from dataclasses import dataclass
+from rota import Limit, ResultError, current_job
+tenants.instrument()
+
+def owner():
+    with connection.cursor() as cursor:
+        cursor.execute("select name from owner")
+        return cursor.fetchone()[0]
+
+for name in ("public", "acme", "bolt"):
+    connection.cursor().execute(f"create table {name}.owner as select '{name}' as name")
+
+decoded_in = set()
+
+@dataclass
+class Row:
+    id: int = 1
+
+    def __post_init__(self):
+        decoded_in.add(owner())
+
+row = Row()
+decoded_in.clear()
+ACME = {"tenant": "acme"}
+"""
+
+
+def test_arguments_and_results_are_decoded_in_the_jobs_tenant(run: Callable[[str], str]) -> None:
+    run(f"""{OWNERS}
+from rota import testing
+
+@app.task(name="echo", keep_result=True, fair=lambda row: owner())
+def echo(row: Row) -> Row:
+    assert isinstance(connection.tenant, Client)
+    return row
+
+@app.task(name="aecho", keep_result=True)
+async def aecho(row: Row) -> Row:
+    parent, *_ = current_job().after()
+    parent.result()
+    return (await current_job().agather("children", echo, [(row,)]))[0]
+
+@app.batch(name="many", size=2, wait=1, keep_result=True, by=lambda row: owner())
+def many(rows: list[Row]) -> list[Row]:
+    assert len(rows) == 2
+    return rows
+
+@app.task(name="public")
+def public() -> None:
+    current_job().gather("children", echo.using(metadata=ACME), [(row,)])
+
+echo.on_success(lambda job, result: None)
+first = echo.using(metadata=ACME).enqueue(row)
+assert first.row.fair == "acme"
+echo.using(metadata=ACME).save_schedule(nightly(), row)
+with schema_context("acme"):
+    jobs = [first, async_to_sync(aecho.using(after=first).aenqueue)(first.output), *many.enqueue_many([(row,), (row,)])]
+    async_to_sync(echo.aenqueue)(row)
+app.send("public")
+call_command("rota", "send", "echo", '--kwargs={{"row": {{}}}}', "--metadata", "tenant=acme", stdout=io.StringIO())
+assert {{each.verdict for each in testing.rehearse(app)}} == {{"ok"}}
+with schema_context("bolt"):
+    run_until(1), run_until(1.1)
+assert {{job.status for job in app.jobs()}} == {{"succeeded"}}, [job.reason for job in app.jobs()]
+assert [job.result() for job in jobs] == [async_to_sync(job.aresult)() for job in jobs] == [row] * 4
+assert decoded_in == {{"acme"}} and connection.schema_name == "public", decoded_in
+
+connection.cursor().execute("drop schema acme cascade")
+with raises(ResultError, "no longer exists"):
+    first.result()
+""")
+
+
+@pytest.mark.parametrize("run", ["project app", "redis"], indirect=True)
+def test_limits_compute_keys_and_costs_in_the_jobs_tenant(run: Callable[[str], str]) -> None:
+    run(f"""{OWNERS}
+keys, costs = set(), set()
+
+def key(row):
+    keys.add((connection.tenant.pk, owner()))
+    return owner()
+
+@app.task(name="limited", rate=Limit("1/d", key=key, cost=lambda row: costs.add(owner()) or 1))
+def limited(row: Row) -> None: ...
+
+jobs = [limited.using(metadata={{"tenant": name}}).enqueue(row) for name in ("acme", "bolt", "acme")]
+app.drain()
+assert [job.refresh().status for job in jobs] == ["succeeded", "succeeded", "held"], [job.reason for job in jobs]
+assert keys == set(Client.objects.values_list("pk", "schema_name")) and costs == decoded_in == {{"acme", "bolt"}}
+""")
 
 
 def test_every_write_resolves_the_same_tenant(run: Callable[[str], str]) -> None:
@@ -120,13 +268,16 @@ def reported():
 
 note.using(key="payment", key_until="forever").enqueue("pays")
 note.save_schedule(nightly(), "nightly")
+note.using(delay="9d").enqueue("waits")
 assert reported() == []
 run_until(1)
 tenants.instrument()
 call_command("migrate_schemas", shared=True, verbosity=0, skip_checks=True)
 assert "lasting keys of note" in log.getvalue() and "stored schedules of note" in log.getvalue()
-assert reported() == ["keys", "schedules"]
+assert "unfinished jobs of note" in log.getvalue()
+assert reported() == ["jobs", "keys", "schedules"]
 
+app.jobs(status="scheduled")[0].cancel()
 app.release_key(note, "payment")
 note.save_schedule(nightly(), "nightly")
 note.using(key="public", key_until="forever").enqueue("new")
@@ -188,8 +339,8 @@ own, foreign, public = (enqueue_in(name, key="k", sequence="s") for name in ("bo
 @on_both_apps
 def test_a_confined_tenant_reaches_only_its_own_jobs(run: Callable[[str], str]) -> None:
     run(f"""
-tenants.instrument(confine=True)
 tenants.instrument()
+tenants.instrument(confine=False)
 {THREE_JOBS}
 from contextlib import nullcontext
 from django.core.management import CommandError
@@ -252,7 +403,7 @@ assert follower.refresh().status == "cancelled"
 
 def test_workers_and_running_jobs_see_what_they_need_in_a_confined_tenant(run: Callable[[str], str]) -> None:
     run(f"""
-tenants.instrument(confine=True)
+tenants.instrument()
 {THREE_JOBS}
 @app.task(name="child", keep_result=True)
 def child() -> str:
@@ -287,7 +438,7 @@ with schema_context("bolt"), app.beside():
 @on_both_apps
 def test_every_public_method_is_classified_and_those_that_cover_the_store_are_refused(run: Callable[[str], str]) -> None:
     run(f"""
-tenants.instrument(confine=True)
+tenants.instrument()
 {THREE_JOBS}
 confined = '''cancel change change_all delete delete_schedule edit edit_all explain get jobs lasting_keys named pause_schedule
     release_key resume_schedule retry run_schedule schedules send signal together within'''.split()
@@ -330,21 +481,19 @@ assert status() == 200
 """)
 
 
-def test_without_confine_keys_are_the_tenants_and_another_tenants_job_warns_once(run: Callable[[str], str]) -> None:
+def test_without_confine_keys_are_the_tenants_and_all_jobs_are_reached(run: Callable[[str], str]) -> None:
     run(f"""
-tenants.instrument()
+tenants.instrument(confine=False)
 {THREE_JOBS}
 with schema_context("bolt"):
     assert [each.id for each in app.edit_all(where(key="k"), priority=1)] == [own.id]
     assert [job["id"] for job in json.loads(rota("jobs", "--key=k", "--json"))["jobs"]] == [own.id]
-    assert "confine=True" not in log.getvalue()
     assert app.get(foreign.id) == foreign and len(app.jobs()) == 3 and app.stats()
     assert testing.assert_enqueued(note.using(key="k")) == own
     assert async_to_sync(testing.aassert_enqueued)(note.using(sequence="s")) == own
     assert [each.id for each in app.change_all(Transition.CANCEL, where(key="k"))] == [own.id]
     rota("jobs", "delete", "--key=k", "--status=cancelled", "--yes")
 assert app.jobs() == [public, foreign]
-assert log.getvalue().count("confine=True") == 1
 """)
 
 
@@ -353,7 +502,7 @@ def test_without_confine_a_key_is_looked_up_on_an_event_loop(run: Callable[[str]
 import asyncio
 from rota import testing
 from rota.admin import where
-tenants.instrument()
+tenants.instrument(confine=False)
 job = note.using(key="k").enqueue("public")
 
 async def main():
@@ -520,7 +669,7 @@ assert [each.name for each in app.schedules(name="weekly-bolt")] == ["weekly-bol
 
 def test_a_confined_tenant_cannot_open_a_store_by_its_url(run: Callable[[str], str]) -> None:
     run("""
-tenants.instrument(confine=True)
+tenants.instrument()
 with schema_context("acme"), raises(Exception, "covers all tenants"):
     call_command("rota", "jobs", "--url=memory://")
 """)
@@ -552,7 +701,7 @@ def test_without_confine_a_job_is_awaited_after_its_view_has_returned(run: Calla
     run("""
 import asyncio
 from asgiref.sync import sync_to_async
-tenants.instrument()
+tenants.instrument(confine=False)
 job = for_tenant("acme").enqueue("job")
 
 async def main():
@@ -659,41 +808,7 @@ def test_the_call_that_imports_the_task_modules_is_confined(run: Callable[[str],
     run("""
 from rota import JobNotFound
 job = for_tenant("acme").enqueue("job")
-app._packages.pending += (lambda: tenants.instrument(confine=True) or True,)
+app._packages.pending += (lambda: tenants.instrument() or True,)
 with schema_context("bolt"), raises(JobNotFound, "no job"):
     async_to_sync(app.asignal)(job.id, "go")
-""")
-
-
-def test_a_tenants_model_that_is_registered_as_a_type_is_named(run: Callable[[str], str]) -> None:
-    run("""
-from django.contrib.contenttypes.models import ContentType
-from django.core import checks
-from django.db.models import Model
-from bakery.models import Loaf
-from rota import register_type
-
-def register(model):
-    register_type(model, encode=lambda row: row.pk, decode=lambda pk: model.objects.get(pk=pk))
-    app.clock = None
-    with app.beside():
-        note.enqueue("started").wait(60)
-    return [each.msg for each in checks.run_checks(tags=["rota"]) if each.id == "rota.W006"]
-
-assert register(ContentType) == []
-assert "public schema" not in log.getvalue()
-[warning] = register(Loaf)
-assert "bakery.models.Loaf" in warning and "public schema" in warning
-assert warning in log.getvalue()
-
-class Baked(Model):
-    class Meta:
-        abstract = True
-
-class Roll(Baked):
-    class Meta:
-        app_label = "bakery"
-
-assert register(Model) == [warning]  # shared models have this base too
-assert "Baked" in register(Baked)[1]
 """)

@@ -123,7 +123,7 @@ class _Rehearsal:
         """Decode the arguments, with the outputs of other jobs once those have finished."""
         try:
             text = job.args if row.waits else filled_arguments(task.client, job)
-            warning = task.signature.check_job(text, job.context)
+            warning = task.client.as_job(job, lambda: task.signature.check_job(text, job.context))
         except Suspend as suspend:
             return Finding(Verdict.UNJUDGED, str(suspend))
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything

@@ -39,10 +39,6 @@ class Host:
     def before_worker(self) -> None:
         """Called in the thread that creates a worker."""
 
-    def worker_warnings(self) -> list[str]:
-        """Return what a starting worker logs about the project, once its task modules are imported."""
-        return []
-
 
 def host_of(app: object) -> Host:
     host: Host = getattr(app, "_host", None) or Host()

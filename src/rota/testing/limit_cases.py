@@ -116,10 +116,10 @@ class DeclaredLimits:
         sizes = effective_sizes([limit for limits in self._limits.values() for limit in limits], overrides)
         return {name: _huge(size) for name, size in sizes.items()} if self._huge else sizes
 
-    def instances(self, job: str, task: str, args: str) -> tuple[Partition, ...]:
+    def instances(self, job: str, task: str, args: str, context: str | None = None) -> tuple[Partition, ...]:
         return partitions_of(self._limits.get(task, ()), json.loads(args)[1])
 
-    def costs(self, job: str, task: str, args: str) -> Mapping[str, int]:
+    def costs(self, job: str, task: str, args: str, context: str | None = None) -> Mapping[str, int]:
         return costs_of(self._limits.get(task, ()), json.loads(args)[1])
 
 

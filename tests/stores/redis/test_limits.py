@@ -54,7 +54,7 @@ class Meanwhile:
     def sizes(self, overrides: Mapping[str, Size]) -> Mapping[str, Size]:
         return self._limits.sizes(overrides)
 
-    def instances(self, job: str, task: str, args: str) -> tuple[Partition, ...]:
+    def instances(self, job: str, task: str, args: str, context: str | None = None) -> tuple[Partition, ...]:
         happens, self._happens = self._happens, None
         if happens is not None:
             happens()

@@ -202,8 +202,9 @@ def _enqueue(app: Rota, name: str, args: list[Any], kwargs: dict[str, Any], opti
         if not known and not job.existed:
             _warn_unknown_task(app, name)
         return job
-    typed, by_name = task.signature.validate(encode_untyped(tuple(args), kwargs, app.max_payload))
-    return task.using(**options).enqueue(*typed, **by_name)
+    bound = task.using(**options)
+    typed, by_name = bound._validated(encode_untyped(tuple(args), kwargs, app.max_payload))
+    return bound.enqueue(*typed, **by_name)
 
 
 def _warn_unknown_task(app: Rota, name: str) -> None:

@@ -5,12 +5,14 @@ from __future__ import annotations
 from collections.abc import Callable, Coroutine
 from contextlib import AbstractContextManager, nullcontext
 from contextvars import Context
-from typing import Any
+from typing import Any, Protocol, TypeVar
 
 from rota.model import NewJob
 from rota.rules.options import Options
 from rota.rules.tenants import Tenant
 from rota.tasks.current_job import CurrentJob
+
+T = TypeVar("T")
 
 RunOnLoop = Callable[[Coroutine[Any, Any, Any], Context], Any]
 """Runs a coroutine in this context, and blocks until it has ended."""
@@ -45,3 +47,23 @@ class Surroundings:
     async def acaller(self, call: Options | NewJob | None = None) -> Caller:
         """Async version of `caller`. It also looks up the tenant that `call` names, which would block the event loop later."""
         return nullcontext
+
+
+class TenantScopes(Protocol):
+    """Calls a job's decoders, validators and key functions in its tenant. On an event loop, a call may be made twice."""
+
+    def as_job(self, task: str, context: str | None, call: Callable[[], T]) -> T:
+        """Make the call in the tenant that a job has in its context."""
+        ...
+
+    async def aas_job(self, task: str, context: str | None, call: Callable[[], T]) -> T:
+        """Like `as_job`, but a query does not block the event loop."""
+        ...
+
+    def by_name(self, context: str | None, call: Callable[[], T]) -> T:
+        """Like `as_job`, inside a transaction of the store. It takes a later tenant of that name for the job's own."""
+        ...
+
+    def as_caller(self, named: str | None, call: Callable[[], T]) -> T:
+        """Make the call in the tenant of the jobs that the caller enqueues: its own, or else the one that is named."""
+        ...

@@ -6,6 +6,7 @@ from collections import deque
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
+from functools import partial
 from typing import Any
 
 import msgspec
@@ -96,7 +97,7 @@ class Children:
     def result(self, link: Link) -> Any:
         """Return the result of a job that succeeded."""
         if link.result is not None:
-            return self.client.read_result(self.task, link.result)
+            return self.client.as_new_job(self.options, partial(self.client.read_result, self.task, link.result))
         if self.keeps_result:
             raise Abandon(f"job {link.parent} of the step {link.name!r} left no result: {link.reason or 'see that job'}")
         return None

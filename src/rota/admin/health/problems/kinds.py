@@ -115,8 +115,8 @@ class ProblemKind(StrEnum):
     STRANDED = "stranded", Subject.JOBS
     """Followers are still cancelled, although the job that cancelled them has been retried. Always a warning."""
     TENANT_NAMES = "tenant-names", Subject.JOBS
-    """Lasting keys or stored schedules are from before tenants were kept apart, so no tenant's call matches them. Always a
-    warning."""
+    """Unfinished jobs, lasting keys or stored schedules are from before tenants were kept apart, so no tenant's call matches
+    them. Always a warning."""
     STUCK_QUEUE = "stuck-queue", Subject.HANG
     """A queue has due jobs and live workers, but has not moved for five minutes. Critical unless another queue's jobs are at
     work in every slot."""
