@@ -20,7 +20,7 @@ from rota.model.control import Snooze, Suspend, find_job_control
 from rota.tasks.current_job import CurrentJob, attempt_of
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt
-from rota.tasks.redaction.logs import masked, secrets_in
+from rota.tasks.redaction.texts import masked, secrets_in
 from rota.tasks.redaction.values import REDACTED, Redactor
 
 try:

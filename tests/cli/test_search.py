@@ -50,7 +50,7 @@ def test_failing_jobs_are_retried_with_their_followers(app: Rota) -> None:
 def test_listings_hide_secrets_and_json_hides_the_message_of_a_celery_job(app: Rota) -> None:
     job = app.send("login", kwargs={"password": "hunter2"}, secret_envelope="raw message")
     for command in (["jobs"], ["jobs", "show", job.id]):
-        shown, printed = run(app, *command).output, run(app, *command, "--json").output
+        shown, printed = run(app, *command).output, run(app, *command, "--json", "--show-secrets").output
         assert ("hunter2" in shown, "raw message" in shown, "redacted" in shown) == (False, False, True)
         assert ("hunter2" in printed, "raw message" in printed) == (True, False)
 

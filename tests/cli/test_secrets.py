@@ -1,4 +1,4 @@
-"""No command, page, route or log line shows a secret argument, or a key that is made from one."""
+"""No command, page, route or log line shows a secret argument, or a key or a text that has one."""
 
 from __future__ import annotations
 
@@ -6,11 +6,13 @@ import json
 import logging
 import re
 import sys
-from collections.abc import Iterator
-from contextlib import closing
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, closing, suppress
+from dataclasses import astuple, dataclass
 from itertools import product
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 import click
 import pytest
@@ -21,22 +23,24 @@ from cli.conftest import Call
 from dashboard.shop import SAME_ORIGIN, client_of
 from rota import Cron, Limit, Rota, WaitTimeout, current_job
 from rota._utils.clock import machine_now
+from rota.admin import Search, search_jobs
 from rota.cli.group import rota
 from rota.dashboard import Dashboard
 from rota.dashboard.routes import ROUTES as PAGES
 from rota.dashboard.routes import STORES_ROUTES
 from rota.http import Api, Grant
 from rota.http.routes import ROUTES
+from rota.mail import Mailer, compose
 from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
 SECRET, HARMLESS = "made-up-9c41", "bakery-17"
+KINDS = ("held", "failed", "debounced", "halted", "behind", "follower", "by_field", "echoed", "mail")
 
 COMMANDS = {
     "jobs": ["", "--csv", "--next-first"],
-    "jobs show": ["{held}", "{failed}", "{debounced}"],
-    "jobs explain": ["{held}"],
+    **dict.fromkeys(("jobs show", "jobs explain"), tuple(f"{{{kind}}}" for kind in KINDS)),
     "jobs failures": [""],
     "jobs signals": [""],
     "jobs logs": ["{failed}"],
@@ -58,10 +62,10 @@ COMMANDS = {
     "schedules add": ["sync other --kwargs {arguments} --cron @yearly"],
     "schedules edit": ["sync other --priority 1"],
     **dict.fromkeys((f"schedules {verb}" for verb in ("show", "pause", "resume", "run", "delete")), ("sync other",)),
-    "keys release": ["charge {value}"],
+    "keys release": ["charge {value}", "bill {value}"],
     "jobs edit": ["{held} --priority 1"],
-    "jobs cancel": ["--key {value} --yes"],
-    "jobs retry": ["{failed}"],
+    "jobs cancel": ["--task bill --key {value} --yes", "--key {value} --yes"],
+    "jobs retry": ["{halted} --from-step call --dry-run", "{failed}"],
     "jobs delete": ["--status cancelled --yes"],
     "worker": ["--burst"],
     "purge": ["--dry-run"],
@@ -73,8 +77,18 @@ NOT_RUN = {"api", "dashboard", "celery", "demo", "bench"}
 """The first two serve the routes and the pages. The others do not read the app's jobs."""
 
 
+@dataclass
+class Login:
+    token: str
+
+
+@dataclass
+class Customer:
+    tenant: str
+
+
 class Shop:
-    """An app whose every kind of key is made from an argument, which is secret or harmless."""
+    """An app whose every kind of key and text is made from an argument, which is secret or harmless."""
 
     def __init__(self, url: str, value: str) -> None:
         self.app = app = Rota(url, job_logs="all")
@@ -85,7 +99,22 @@ class Shop:
             self.sync.enqueue(token, tenant)  # under its own key, which logs a warning
 
         def charge(token: str = "", tenant: str = "") -> None:
-            raise ValueError("declined")
+            current_job().progress(1, 2, f"calling {token or tenant}")
+            with suppress(ValueError):
+                current_job().step("call", decline, token or tenant)
+            current_job().step("note", lambda: None)
+            decline(token or tenant)
+
+        def decline(text: str) -> None:
+            raise ValueError(f"{text} was declined")
+
+        def echo(token: str = "", tenant: str = "") -> str:
+            return current_job().step("link", lambda: f"/?key={token or tenant}")
+
+        def bill(account: Any) -> None: ...
+
+        def field(account: Any) -> str:
+            return astuple(account)[0]
 
         self.sync = app.task(name="sync", rate=Limit("1/h", key=key, name="partner"), key=key, fair=key)(sync)
         charging = app.task(name="charge", key=key, key_until="forever", max_attempts=1)(charge)
@@ -101,6 +130,27 @@ class Shop:
             next(self.sync.using(key=False).map([()], kwargs=self.arguments, timeout=0))
         self.sync.save_schedule(Cron("@yearly", name="yearly"), **self.arguments)
 
+        account = Login(value) if value == SECRET else Customer(value)
+        bill.__annotations__["account"] = type(account)
+        billing = app.task(name="bill", key=field, fair=field, rate=Limit("1/h", key=field, name="bank"))(bill)
+        billing.using(key=False).enqueue(account)
+        plain = app.task(name="plain")(lambda **arguments: None)
+        halting = charging.using(key=False, sequence=f"account:{value}", halt=True).enqueue(**self.arguments)
+        mailer = Mailer(app, url="console:", sender="shop@example.org")
+        jobs = {
+            "by_field": billing.using(key_until="forever").enqueue(account),
+            "halted": halting,
+            "behind": plain.using(sequence=f"account:{value}").enqueue(**self.arguments),
+            "follower": plain.using(after=plain.using(after=halting).enqueue()).enqueue(),
+            "echoed": app.task(name="echo", keep_result=True)(echo).enqueue(**self.arguments),
+            "mail": mailer.deliver_later(compose(to="ada@example.org", subject="Hi", text=value), delay="1h")
+            if value == SECRET
+            else plain.enqueue(),
+        }
+        app.drain()
+        self.ids |= {kind: job.id for kind, job in jobs.items()}
+        assert [jobs[kind].refresh().status for kind in ("by_field", "halted", "follower")] == ["held", "failed", "cancelled"]
+
 
 def names_of(group: click.Group, prefix: str = "") -> Iterator[str]:
     context = click.Context(group)
@@ -110,12 +160,20 @@ def names_of(group: click.Group, prefix: str = "") -> Iterator[str]:
             yield from names_of(command, f"{prefix}{name} ")
 
 
-def commands(shop: Shop, call: Call, **values: object) -> Iterator[tuple[str, str]]:
+def has_option(name: str, option: str) -> bool:
+    command: Any = rota
+    for word in name.split():
+        command = command.get_command(click.Context(command), word)
+    return any(option in each.opts for each in command.params)
+
+
+def commands(shop: Shop, call: Call, *, as_json: bool, **values: object) -> Iterator[tuple[str, str]]:
     assert {*names_of(rota)} == {*COMMANDS, *NOT_RUN}
     values |= shop.ids | {"arguments": json.dumps(shop.arguments, separators=(",", ":"))}
     for name, runs in COMMANDS.items():
         for run in runs:
-            result = call.result(*name.split(), *(each.format(**values) for each in run.split()))
+            flags = ["--json"] if as_json and has_option(name, "--json") and run != "--csv" and name != "migrate" else []
+            result = call.result(*name.split(), *(each.format(**values) for each in run.split()), *flags)
             assert result.exit_code == 0 or name in MAY_FAIL, f"{name}: {result.output}"
             yield f"rota {name}", result.output
 
@@ -144,8 +202,11 @@ def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
 def routes(shop: Shop) -> Iterator[tuple[str, str]]:
     """Request every route for every job. A stream of events ends only for a job that has finished."""
     client = TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
-    for (method, route, _), (kind, id) in product(ROUTES, shop.ids.items()):
-        if kind != "held" or not route.endswith("/events"):
+    health = client.get("/v1/health?jobs=true").text
+    assert "was declined" in health
+    yield "the problems", health
+    for (method, route, _), id in product(ROUTES, shop.ids.values()):
+        if not route.endswith("/events") or shop.app.get(id).status.final:
             path = re.sub("{name.*}", "sync", route.replace("{id}", id))
             call = {"kwargs": shop.arguments}
             body = {"name": "note", "job": call} if route.endswith("/messages") else call
@@ -155,37 +216,76 @@ def routes(shop: Shop) -> Iterator[tuple[str, str]]:
             yield f"{method} {route}", response.text
 
 
+@pytest.fixture
+def open_shop(url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], Shop]]:
+    """Opens a shop, and makes it the app of the commands."""
+    monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
+    monkeypatch.setattr("rota.cli.commands.worker.ensure_exit", lambda *_: None)  # it could end the test's process
+    module = ModuleType("secret_shop")
+    monkeypatch.setitem(sys.modules, module.__name__, module)
+    monkeypatch.setenv("ROTA_APP", "secret_shop:app")
+    monkeypatch.delenv("ROTA_URL", raising=False)
+
+    def opened(value: str) -> Shop:
+        shop = Shop(url, value)
+        vars(module)["app"] = stack.enter_context(closing(shop.app))
+        return shop
+
+    with ExitStack() as stack:
+        yield opened
+
+
 @pytest.mark.parametrize("value", [SECRET, HARMLESS], ids=["secret", "harmless"])
-@pytest.mark.parametrize("surface", ["commands", "pages", "routes"])
+@pytest.mark.parametrize("surface", ["commands", "json", "pages", "routes"])
 def test_only_a_secret_is_hidden(
     surface: str,
     value: str,
     url: str,
     call: Call,
     tmp_path: Path,
-    monkeypatch: pytest.MonkeyPatch,
+    open_shop: Callable[[str], Shop],
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     caplog.set_level(logging.DEBUG, "rota")
-    monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
-    monkeypatch.setattr("rota.cli.commands.worker.ensure_exit", lambda *_: None)  # it could end the test's process
-    shop = Shop(url, value)
-    module = ModuleType("secret_shop")
-    vars(module)["app"] = shop.app
-    monkeypatch.setitem(sys.modules, module.__name__, module)
-    monkeypatch.setenv("ROTA_APP", "secret_shop:app")
-    monkeypatch.delenv("ROTA_URL")
-    with closing(shop.app):
-        shown = {
-            "commands": commands(shop, call, value=value, url=url, folder=tmp_path),
-            "pages": pages(shop, value),
-            "routes": routes(shop),
-        }
-        outputs = [*shown[surface], ("the log", caplog.text)]
+    shop = open_shop(value)
+    shown = {
+        "commands": commands(shop, call, as_json=False, value=value, url=url, folder=tmp_path),
+        "json": commands(shop, call, as_json=True, value=value, url=url, folder=tmp_path),
+        "pages": pages(shop, value),
+        "routes": routes(shop),
+    }
+    outputs = [*shown[surface], ("the log", caplog.text)]
     if value == SECRET:
         assert {name for name, text in outputs if SECRET in text} == set()
     else:
         assert {name for name, text in outputs if "[redacted]" in text} == set()
+
+
+def test_an_operator_can_ask_for_the_secrets(call: Call, open_shop: Callable[[str], Shop]) -> None:
+    shop = open_shop(SECRET)
+    runs = ["jobs", "jobs failures", "jobs explain {held}", "jobs show {mail}", "jobs wait {failed}", "keys", "limits"]
+    for run, flags in product([*runs, "top --once", "schedules show sync yearly"], ([], ["--json"])):
+        output = call.result(*run.format(**shop.ids).split(), *flags, "--show-secrets").output
+        assert (SECRET in output, "[redacted]" in output) == (True, False), run
+    call.result("keys", "release", "charge", SECRET, "--show-secrets")
+    assert "[redacted]" in call.result("audit").output
+
+
+@pytest.mark.parametrize("value", [SECRET, HARMLESS], ids=["secret", "harmless"])
+def test_a_search_matches_no_secret(open_shop: Callable[[str], Shop], value: str) -> None:
+    app = open_shop(value).app
+    searches = [Search(query=each) for each in (value, f"key={value}", f"sequence=account:{value}")]
+    searches += [Search(error=value), Search(text=value), Search(fair=value)]
+    found = [bool(search_jobs(app.store, each, redactor=app._redactor()).jobs) for each in searches]
+    assert found == [value == HARMLESS] * len(searches)
+    assert search_jobs(app.store, Search(error="was declined"), redactor=app._redactor()).jobs
+
+
+def test_the_store_keeps_the_true_values(open_shop: Callable[[str], Shop]) -> None:
+    shop = open_shop(SECRET)
+    job = shop.app.get(shop.ids["failed"])
+    assert job.attempts()[0].failure.message.startswith(f"{SECRET} was declined")
+    assert shop.app.get(shop.ids["echoed"]).result() == f"/?key={SECRET}"
 
 
 def test_a_key_that_is_made_from_a_count_of_tokens_stays_visible() -> None:
@@ -194,3 +294,17 @@ def test_a_key_that_is_made_from_a_count_of_tokens_stays_visible() -> None:
         redactor = app._redactor()
         assert redactor.unique_key("ask", "300") == redactor.limit_key("rate of ask by max_tokens", "300") == "300"
         assert redactor.hides_keys("rate of ask by token, max_tokens")
+
+
+def test_a_schedules_form_keeps_a_redacted_key(url: str) -> None:
+    with Rota(url) as app:
+        task = app.task(lambda token: None, name="sync")
+        task.using(key=f"sync:{SECRET}").save_schedule(Cron("@yearly", name="yearly"), token=SECRET)
+        client, names = client_of(app), {"task": "sync", "name": "yearly"}
+        form = client.get("/schedules/edit", query_string=names).text
+        assert (SECRET in form, 'value="[redacted]"' in form) == (False, True)
+        [seen] = re.findall(r'name="seen" value="([^"]*)"', form)
+        saved = client.post(
+            "/schedules/edit", data=names | {"when": "@daily", "key": "[redacted]", "seen": seen}, headers=SAME_ORIGIN
+        )
+        assert (saved.status_code, app.schedules()[0].job.key) == (303, f"sync:{SECRET}")

@@ -164,7 +164,7 @@ def test_wait_writes_each_row_with_its_outcome(app: Rota) -> None:
         ["0", "'-1+1", "[redacted]", "failed", "", app.get(second).reason, second],
     ]
     line = json.loads(send(app, rows, *wait, "--json", status=1).stdout.splitlines()[0])
-    row = {"n": "-5", "status": "@home", "password": "hunter2"}
+    row = {"n": "-5", "status": "@home", "password": "[redacted]"}
     assert line == {"line": 2, "row": row, "status": "succeeded", "result": "=-5", "error": None, "job_id": first}
     listed = list(csv.DictReader(io.StringIO(Call()("jobs", "--csv", "--url", app.url))))
     assert [(each["id"], each["result"]) for each in listed] == [(second, ""), (first, "'=-5")]

@@ -10,9 +10,14 @@ from msgspec.structs import replace
 from typing_extensions import TypeAliasType
 
 from rota import ConfigError, Limit
+from rota.admin import failure_groups
 from rota.codec.previews import Cut
+from rota.mail import Mailer, compose
+from rota.model.queries import MAX_ERROR_LENGTH
 from rota.rules.logs import CUT
-from rota.tasks.redaction import logs
+from rota.stores.base.search import PREVIEW_LENGTH
+from rota.tasks.redaction import texts
+from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor, masked_json
 
 
@@ -40,8 +45,8 @@ def row_of(app, job, **changes):
 
 def shown_log(arguments, lines):
     text = json.dumps(arguments)
-    secrets = logs.secrets_in([(None, None), ("{", None), (text, Redactor().payload(text))])
-    return logs.masked(lines, logs.occurring(secrets, lines))
+    secrets = texts.secrets_in([(None, None), ("{", None), (text, Redactor().payload(text))])
+    return texts.masked(lines, texts.occurring(secrets, lines))
 
 
 def test_each_line_of_a_secret_is_hidden_in_a_log():
@@ -59,6 +64,8 @@ def test_each_line_of_a_secret_is_hidden_in_a_log():
         ("sésame", json.dumps("sésame"), '"[redacted]"'),
         ("YWJjZA==", "abcd", "[redacted]"),
         ("YWJj", "abc", "abc"),
+        ("a+b/c d=", "?k=a%2Bb%2Fc+d%3D", "?k=[redacted]"),
+        ("hunter2", f"a hunt{CUT} (1,000 characters cut)\nnext", f"a [redacted]{CUT} (1,000 characters cut)\nnext"),
         ({"pins": [737, None, True]}, "737 None True", "[redacted] None True"),
         ("hunter2", f"a hunt{CUT}", f"a [redacted]{CUT}"),
         ("hunter2", f"a hunt ends{CUT}", f"a hunt ends{CUT}"),
@@ -70,7 +77,7 @@ def test_a_log_hides_each_spelling_of_a_secret(secret, line, shown):
 
 
 def test_a_log_with_too_many_secrets_is_hidden_whole(monkeypatch):
-    monkeypatch.setattr(logs, "_MAX_SECRETS", 1)
+    monkeypatch.setattr(texts, "_MAX_SECRETS", 1)
     arguments = {"passwords": ["first", "second"]}
     assert shown_log(arguments, ["first", "ok"]) == [REDACTED, "ok"]
     assert shown_log(arguments, ["first second", "ok"]) == [REDACTED, REDACTED]
@@ -124,7 +131,8 @@ def test_annotations_name_the_secret_fields_of_arrays(memory):
 
     login = Login("ada", "hunter2")
     job = pay.enqueue(account=Account([login]), card=Card(737), admin=login)
-    shown = Redactor(memory.tasks).job(row_of(memory, job, result=json.dumps(login), context='{"token":"a"}', fair="acme"))
+    row = row_of(memory, job, result=json.dumps(login), context='{"token":"a"}', fair="acme")
+    shown = JobSecrets(Redactor(memory.tasks), row).job()
     hidden = ["ada", REDACTED]
     assert json.loads(shown.args) == {"account": {"logins": [hidden]}, "card": [REDACTED], "admin": hidden}
     assert (json.loads(shown.result), json.loads(shown.context), shown.fair) == (hidden, {"token": REDACTED}, "acme")
@@ -168,12 +176,11 @@ def test_keys_that_are_made_from_a_secret_are_hidden(memory, key, shown):
     @memory.task(fair=key, rate=Limit("1/h", key=key, name="api"))
     def call(user, token): ...
 
-    first, held = (call.enqueue("adele", "adele") for _ in range(2))
+    _, held = (call.enqueue("adele", "hunter2") for _ in range(2))
     memory.drain()
     redactor = Redactor(memory.tasks)
-    assert redactor.job(row_of(memory, held)).fair == shown
-    assert ("adele" in " ".join(redactor.sentences(held.explain()))) == (shown == "adele")
-    assert redactor.sentences(finished := first.explain()) == finished.sentences
+    assert JobSecrets(redactor, row_of(memory, held)).job().fair == shown
+    assert shown in str(memory._client.explain(held.id, redactor))
     assert Redactor().hides_keys("call by token")
 
 
@@ -181,4 +188,70 @@ def test_a_job_without_secrets_is_shown_as_it_is(memory):
     memory.task(name="other", fair=lambda token: token)(lambda token: None)
     row = row_of(memory, memory.named("plain").enqueue(1), context=None)
     redactor = Redactor(memory.tasks)
-    assert (redactor.job(row), redactor.result(row), redactor.tags(row)) == (row, None, {})
+    assert (JobSecrets(redactor, row).job(), redactor.result(row), redactor.tags(row)) == (row, None, {})
+
+
+def secrets_of(app, job, **changes):
+    return JobSecrets(Redactor(app.tasks), row_of(app, job, **changes))
+
+
+@pytest.mark.parametrize("token", ["", " ", "e", None])
+def test_a_short_or_empty_secret_leaves_the_rest_visible(memory, token):
+    job = memory.named("call").using(key="order-7", sequence="orders").enqueue(user="e", token=token)
+    shown = secrets_of(memory, job, reason="the server refused it", result='"e"').job()
+    assert (shown.reason, shown.key, shown.sequence, shown.result) == ("the server refused it", "order-7", "orders", '"e"')
+    assert json.loads(shown.args)["user"] == "e"
+
+
+def test_a_long_secret_is_hidden_in_the_other_arguments(memory):
+    job = memory.named("call").enqueue(url="/?key=hunter222", token="hunter222")
+    assert json.loads(secrets_of(memory, job).job().args) == {"url": "/?key=[redacted]", "token": REDACTED}
+
+
+@pytest.mark.parametrize("arguments", [{}, {"token": "Bearer HUNTER222"}], ids=["default", "part"])
+def test_a_key_is_hidden_if_it_is_a_default_secret_or_a_part_of_a_secret(memory, arguments):
+    default = "" if arguments else "hunter222"
+
+    @memory.task(key=lambda token: token.removeprefix("Bearer ").lower())
+    def call(token=default): ...
+
+    assert secrets_of(memory, call.enqueue(**arguments)).job().key == REDACTED
+
+
+def test_a_list_of_keys_goes_by_the_fields_of_a_type_and_a_job_by_its_values(memory):
+    @memory.task(rate=Limit("1/h", key=lambda account: account.logins[0].user, name="api"))
+    def call(account: Account): ...
+
+    _, held = (call.enqueue(Account([Login("ada", "hunter2")])) for _ in range(2))
+    memory.drain()
+    assert Redactor(memory.tasks).hides_keys("api")
+    assert "ada" in secrets_of(memory, held).job().held_by[1]
+
+
+def test_a_failure_group_hides_a_secret_that_its_preview_lacks_and_its_message_cuts(memory):
+    @memory.task(retry=None)
+    def call(document: str, token: str):
+        raise ValueError("x" * (MAX_ERROR_LENGTH - 6) + token)
+
+    call.enqueue("x" * PREVIEW_LENGTH, "hunter222")
+    memory.drain()
+    [group] = failure_groups(memory.store, redactor=Redactor(memory.tasks)).groups
+    assert group.message == group.sample_error == "x" * (MAX_ERROR_LENGTH - 6) + REDACTED
+
+
+def test_a_mail_shows_its_subject_recipients_and_outcome_but_not_its_content(memory):
+    mailer = Mailer(memory, url="console:", sender="shop@example.org", name="send")
+    job = mailer.deliver_later(compose(to="ada@example.org", subject="Your reset", text="Your reset\nada@example.org\n/r/7f3a"))
+    shown = JobSecrets(Redactor(), row_of(memory, job, reason="refused: ada@example.org")).job()
+    message = json.loads(shown.args)["message"]
+    assert (message["subject"], message["recipients"], message["content"]) == ("Your reset", ["ada@example.org"], REDACTED)
+    assert shown.reason == "refused: ada@example.org"
+
+
+def test_a_job_is_walked_once(memory, monkeypatch):
+    redactor, walks = Redactor(), []
+    arguments = redactor.arguments
+    monkeypatch.setattr(redactor, "arguments", lambda job: walks.append(job) or arguments(job))
+    row = row_of(memory, memory.named("call").using(key="a", fair="b").enqueue(token="hunter222"), reason="hunter222")
+    assert JobSecrets(redactor, row, memory.store).job().reason == REDACTED
+    assert walks == [row]

@@ -7,6 +7,7 @@ from inspect import Parameter, Signature
 import pytest
 
 from rota import Limit
+from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED, SECRET_WORDS, Redactor
 
 PLAIN_NAMES = ["account", "region", "shop", "user", "zone"]
@@ -45,21 +46,20 @@ def held_job(app, key_names, **limit_options):
 def test_a_key_is_hidden_if_any_of_its_arguments_is_secret(app, count, position):
     held = held_job(app, names_with_one_secret(random.Random(f"{count} {position}"), count, position), name="partner")
     redactor = Redactor(app.tasks)
-    assert redactor.job(held.row).fair == REDACTED
-    assert SECRET not in " ".join(redactor.sentences(held.explain()))
+    assert JobSecrets(redactor, held.row).job().fair == REDACTED
+    assert SECRET not in str(app._client.explain(held.id, redactor))
 
 
 @pytest.mark.parametrize("position", range(3))
 def test_without_the_tasks_code_a_limits_default_name_shows_that_its_key_is_secret(app, position):
     held = held_job(app, names_with_one_secret(random.Random(position), 3, position))
-    assert SECRET not in " ".join(Redactor().sentences(held.explain()))
+    assert SECRET not in str(app._client.explain(held.id, Redactor()))
 
 
 def test_a_key_of_several_plain_arguments_is_shown(app):
     held, redactor = held_job(app, PLAIN_NAMES), Redactor(app.tasks)
-    assert redactor.job(held.row).fair == held.row.fair
-    explanation = held.explain()
-    assert redactor.sentences(explanation) == explanation.sentences
+    assert JobSecrets(redactor, held.row).job().fair == held.row.fair
+    assert SECRET in str(app._client.explain(held.id, redactor))
 
 
 def test_only_the_secret_is_hidden_at_any_position_and_depth_of_a_call(app):
@@ -77,7 +77,7 @@ def test_only_the_secret_is_hidden_at_any_position_and_depth_of_a_call(app):
             task.enqueue(*values[:positional], **dict(zip(names[positional:], values[positional:], strict=True))).refresh().row
         )
         assert (
-            json.loads(Redactor(app.tasks).job(row).args)
+            json.loads(JobSecrets(Redactor(app.tasks), row).job().args)
             == json.loads(row.args.replace(SECRET, REDACTED))
             != json.loads(row.args)
         )

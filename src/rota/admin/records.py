@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from msgspec.structs import asdict
+from msgspec.structs import asdict, replace
 
 from rota.admin.audit import AuditRecord
 from rota.admin.health.problems.kinds import Problem
@@ -23,6 +23,7 @@ from rota.model.legacy_causes import cause_of
 from rota.model.workflows import NEVER
 from rota.rules.explain import Explanation
 from rota.rules.limits.status import LimitStatus
+from rota.stores.base import Store
 from rota.tasks.job import Job
 from rota.tasks.job_record import Record as Record
 from rota.tasks.job_record import decode_payload as decode_payload
@@ -31,6 +32,8 @@ from rota.tasks.job_record import job_record as job_record
 from rota.tasks.job_record import partition_key, progress_record
 from rota.tasks.job_record import split_arguments as split_arguments
 from rota.tasks.job_record import to_seconds as to_seconds
+from rota.tasks.redaction.jobs import JobSecrets
+from rota.tasks.redaction.values import Redactor
 from rota.tasks.steps.saved import SavedStep
 
 
@@ -65,9 +68,12 @@ def attempt_record(row: AttemptRow) -> Record:
     }
 
 
-def schedule_record(schedule: Schedule, states: Mapping[str, State] | None = None) -> Record:
+def schedule_record(schedule: Schedule, redactor: Redactor, states: Mapping[str, State] | None = None) -> Record:
     """Return a schedule's record. `states` has the states of the jobs of its last runs, by id."""
     job = schedule.job
+    if job is not None:
+        secrets = JobSecrets(redactor, job)
+        job = replace(job, args=secrets.arguments_json(), key=secrets.key(job.key))
     return {
         "task": schedule.task,
         "name": schedule.name,
@@ -255,10 +261,10 @@ def key_record(key: LastingKey) -> dict[str, Any]:
     }
 
 
-def enqueued_record(job: Job[Any]) -> dict[str, Any]:
+def enqueued_record(job: Job[Any], redactor: Redactor, store: Store) -> dict[str, Any]:
     """Return the result of an enqueue as JSON data. A duplicate whose job is gone has only its `id` and `existed`."""
     try:
-        return job_record(job.row) | {"existed": job.existed}
+        return job_record(JobSecrets(redactor, job.row, store).job()) | {"existed": job.existed}
     except JobNotFound:
         if not job.existed:
             raise

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextvars import Context, copy_context
-from typing import Protocol
+from typing import TYPE_CHECKING, Protocol
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -11,10 +11,18 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota._utils.contexts import detached
 from rota._utils.exceptions import clear_frames
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.model import Again, Claimed, Failed, Failure, Outcome
 from rota.rules.outcomes import Raised
 from rota.tasks.events import Event, log_event, log_failed_attempt, logged_job
+
+if TYPE_CHECKING:
+    from rota.tasks.redaction import jobs as redaction
+    from rota.tasks.redaction import values
+else:
+    redaction = LazyModule("rota.tasks.redaction.jobs")
+    values = LazyModule("rota.tasks.redaction.values")
 
 
 class AttemptError(Struct, frozen=True):
@@ -67,6 +75,9 @@ class ReportedAttempt(Protocol):
     error: AttemptError | None
     context: Context | None
 
+    @property
+    def task(self) -> values.DeclaredTask | None: ...
+
 
 def raised_by(attempt: ReportedAttempt) -> Raised | None:
     """Return the failure that `keep_error` has kept."""
@@ -95,18 +106,24 @@ def keep_context(attempt: ReportedAttempt) -> None:
 
 
 def log_outcome(attempt: ReportedAttempt, event: Event, outcome: Outcome) -> None:
-    """Log the event of a recorded outcome, with the exception if the attempt failed."""
+    """Log the event of a recorded outcome, without the job's secrets, and with the exception if the attempt failed."""
     token = logged_job.set(attempt.job)
     try:
         if isinstance(outcome, Failed | Again):
             context = copy_context() if attempt.context is None else attempt.context.copy()
             context.run(logged_job.set, attempt.job)
             error = attempt.error or NO_ERROR
-            context.run(error.log, event, outcome.failure)
+            secrets = _secrets_of(attempt)
+            context.run(error.log, replace(event, reason=secrets.text(event.reason)), secrets.failure(outcome.failure))
         else:
-            log_event([event])
+            log_event([event if event.reason is None else replace(event, reason=_secrets_of(attempt).text(event.reason))])
     finally:
         logged_job.reset(token)
+
+
+def _secrets_of(attempt: ReportedAttempt) -> redaction.JobSecrets:
+    tasks = {} if attempt.task is None else {attempt.job.task: attempt.task}
+    return redaction.JobSecrets(values.Redactor(tasks), attempt.job)
 
 
 def free_error(attempt: ReportedAttempt) -> None:

@@ -5,11 +5,12 @@ from __future__ import annotations
 import json
 import logging
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
 
 import msgspec
+from starlette.concurrency import run_in_threadpool
 from starlette.datastructures import QueryParams
 from starlette.requests import Request
 from starlette.responses import Response
@@ -25,6 +26,7 @@ from rota.http.scopes import as_shown, permits
 from rota.model import JobRow
 from rota.tasks.job import Job, not_found
 from rota.tasks.job_record import Record, job_record
+from rota.tasks.redaction.jobs import Causes, JobSecrets, quotes_other_job
 from rota.tasks.redaction.values import Redactor
 
 log = logging.getLogger("rota.http")
@@ -65,6 +67,7 @@ class Context:
     grant: Grant
     poller: Poller
     link: SignedLink | None = None
+    _causes: Causes = field(default_factory=dict)
 
     @property
     def content_type(self) -> str:
@@ -93,7 +96,7 @@ class Context:
 
     def query(self, kind: type[S]) -> S:
         """Return the query's parameters. Only one whose default is a list can be repeated."""
-        lists = {field.name for field in msgspec.structs.fields(kind) if field.default_factory is list}
+        lists = {each.name for each in msgspec.structs.fields(kind) if each.default_factory is list}
         given, values = self.request.query_params, {}
         for name in given:
             if name in given.read and name not in kind.__struct_fields__:
@@ -126,9 +129,17 @@ class Context:
         """Return the body; see `Bodies`."""
         return await self.request.body()
 
+    def secrets(self, row: JobRow) -> JobSecrets:
+        store = self.app.store if quotes_other_job(row) else None  # an eager app has none
+        return JobSecrets(self.redactor, row, store, self._causes)
+
+    async def ashown(self, row: JobRow) -> Record:
+        """Like `shown`, for the event loop."""
+        return await run_in_threadpool(self.shown, row) if quotes_other_job(row) else self.shown(row)
+
     def shown(self, row: JobRow) -> Record:
-        """Return a job's public JSON form, without its secrets."""
-        job = as_shown(self.grant, row, job_record(self.redactor.job(row)))
+        """Return a job's public JSON form, without its secrets. It may block."""
+        job = as_shown(self.grant, row, job_record(self.secrets(row).job()))
         return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS if key in job}
 
 

@@ -46,7 +46,7 @@ async def get(context: Context) -> Response:
     if float(text) and not row.state.final:
         with context.poller.slot(_link(context)):
             await _while_connected(context.request.receive, wait())
-    return respond(context.shown(row))
+    return respond(await context.ashown(row))
 
 
 async def _last_successor(context: Context, row: JobRow) -> JobRow:
@@ -114,7 +114,7 @@ class _EventStream(Response):
                 return
             if update is None:
                 continue
-            if text := "".join(cursor.advance(context, update)):
+            if text := "".join([each async for each in cursor.advance(context, update)]):
                 keep_alive = await write(text)
             if update.row.state.final and not update.more:
                 return

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from functools import partial
 from operator import attrgetter
 from typing import Annotated
 
@@ -95,14 +96,16 @@ async def health(context: Context) -> Response:
     context.require("monitor")
     context.require_all_jobs("run the health check")
     query = context.query(HealthQuery)
-    return respond(problems_record(await context.app.acheck(query.max_wait, jobs=query.jobs)))
+    check = partial(context.app._check, query.max_wait, None, (), query.jobs, long_lived=False, redactor=context.redactor)
+    return respond(problems_record(await run_in_threadpool(check)))
 
 
 async def explanation(context: Context) -> Response:
     context.require("monitor")
     context.require_all_jobs("explain a job, which counts and names other jobs")
-    found = await (await context.job("read")).aexplain()
-    return respond({"sentences": context.redactor.sentences(found), "ahead": found.ahead})
+    job = await context.job("read")
+    found = await run_in_threadpool(context.app._client.explain, job.id, context.redactor)
+    return respond({"sentences": found.sentences, "ahead": found.ahead})
 
 
 async def cancel(context: Context) -> Response:
@@ -110,7 +113,7 @@ async def cancel(context: Context) -> Response:
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.CANCEL), row)
     if not is_applied and changed.before is not State.CANCELLED:
         raise MoveRefused(f"job {row.id} has already finished ({changed.before})")
-    return respond(context.shown(row))
+    return respond(await context.ashown(row))
 
 
 async def retry(context: Context) -> Response:
@@ -121,7 +124,7 @@ async def retry(context: Context) -> Response:
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.RETRY, **asdict(query)), row)
     if not is_applied:
         raise MoveRefused(refusal_message("retried", changed))
-    return respond(context.shown(row))
+    return respond(await context.ashown(row))
 
 
 def _apply(context: Context, change: Change, row: JobRow) -> tuple[Changed, bool, JobRow]:

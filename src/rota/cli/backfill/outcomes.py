@@ -18,6 +18,7 @@ from rota.cli.backfill.source import Source
 from rota.cli.commands.jobs.wait import lacks_result
 from rota.cli.output.console import echo
 from rota.cli.output.csv import write_csv, write_json_lines
+from rota.cli.output.secrets import redactor_of
 from rota.codec.cells.row_fields import fold
 from rota.errors import StoreUnavailable
 from rota.files import Row, Rows
@@ -26,6 +27,7 @@ from rota.files.written import INEXACT, OUTCOME, READ_WITH, added_name, needed_o
 from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload
+from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED, masked_json
 
 _MIN_POLL, _MAX_POLL = 0.02, 1.0
@@ -56,7 +58,7 @@ def count_unsuccessful(counts: Counter[str]) -> int:
 class Outcomes:
     def __init__(self, app: Rota, source: Source, run: Run, as_json: bool) -> None:
         self._app, self._source, self._run, self._as_json = app, source, run, as_json
-        self._redactor = app._redactor()
+        self._redactor = redactor_of(app)
         self._renamed = {fold(column): name for column, name in source.options.rename_column}
         self._read_with = needed_options(source.bound._task.signature, source.options.for_outcomes(), list(source.columns))
         self._bar = ProgressBar(source.bound._task.name, source.total)
@@ -75,7 +77,8 @@ class Outcomes:
                 outcomes = self._finished(window)
                 if self._as_json:
                     write_json_lines(
-                        {"line": row.line, "row": row.cells} | outcomes[id]._asdict() for id, row in window.items()
+                        {"line": row.line, "row": self._json_row(row.cells)} | outcomes[id]._asdict()
+                        for id, row in window.items()
                     )
                 else:
                     write_csv(self._csv_row(row, outcomes[id], table if has_note else None) for id, row in window.items())
@@ -137,25 +140,29 @@ class Outcomes:
         sent = self._run.sent.get(id)
         if job is None:
             return _Outcome("unknown", None, _GONE_OR_TAKEN if options.has_key else _GONE, self._job_id(id))
+        secrets = JobSecrets(self._redactor, job, self._app.store)
         if job.state is not State.SUCCEEDED:
-            return _Outcome(job.state.value, None, job.reason, job.id)
+            return _Outcome(job.state.value, None, secrets.text(job.reason), job.id)
         if sent is not None and sent.args_hash != hash(job.args):
             return _Outcome("duplicate", None, _OTHER_ARGUMENTS, job.id)
         if sent is None and options.replace and self._source.job(row).args != job.args:  # it was sent before `--resume`
             return _Outcome("unknown", None, _MAYBE_REPLACED, job.id)
         if lacks_result(self._app, job):
-            return _Outcome("no_result", None, job.reason, job.id)
-        result = job.result
-        if result and not self._as_json:
-            result = masked_json(result, self._redactor.result(job))
-        return _Outcome(job.state.value, decode_payload(result), None, job.id)
+            return _Outcome("no_result", None, secrets.text(job.reason), job.id)
+        return _Outcome(job.state.value, decode_payload(secrets.result_json()), None, job.id)
+
+    def _json_row(self, cells: Mapping[str, Any]) -> dict[str, object]:
+        """A cell that is a list or an object stays one."""
+        shown = {column: self._cell(column, value) for column, value in cells.items()}
+        nested = (column for column, value in cells.items() if isinstance(value, dict | list))
+        return shown | {column: decode_payload(str(shown[column])) for column in nested}
 
     def _cells(self, cells: Mapping[str, Any]) -> list[object]:
-        shown = []
-        for column in self._source.columns:
-            value = self._redacted(column, cells.get(column))
-            shown.append(self._redacted(name, value) if self._renamed and (name := self._renamed.get(fold(column))) else value)
-        return shown
+        return [self._cell(column, cells.get(column)) for column in self._source.columns]
+
+    def _cell(self, column: str, value: object) -> object:
+        value = self._redacted(column, value)
+        return self._redacted(name, value) if self._renamed and (name := self._renamed.get(fold(column))) else value
 
     def _redacted(self, name: str, value: object) -> object:
         text = json.dumps(value, ensure_ascii=False, default=str) if isinstance(value, dict | list) else value

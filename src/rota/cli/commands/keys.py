@@ -3,15 +3,21 @@
 from __future__ import annotations
 
 import click
+from msgspec.structs import replace
 
 from rota.admin.keys import holder_of
 from rota.admin.records import iso_timestamp, key_record
+from rota.admin.secrets import secrets_by_id, shown_unique_key
+from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import json_option, wants_json, write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Column, name_column, write_table
+from rota.model.lasting_keys import LastingKey
 from rota.stores.previews import previews
+from rota.tasks.redaction.values import Redactor
 
 COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("status", drop=1), Column("until"))
 
@@ -21,6 +27,7 @@ COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("statu
 @click.option("--key", help="With --task: only this key.")
 @click.option("--limit", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_json: bool) -> None:
@@ -39,7 +46,7 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
         raise click.UsageError("a key belongs to a task: add --task")
     app = open_existing_app(ctx)
     found = app.lasting_keys(task, key, limit=limit + 1)
-    shown, more = found[:limit], len(found) > limit
+    shown, more = _redacted(app, redactor_of(app), found[:limit]), len(found) > limit
     states = {row.id: row.state.value for row in previews(app.store).get([each.job for each in shown])}
     if as_json:
         write_json({"keys": [key_record(each) | {"status": states.get(each.job)} for each in shown], "more": more})
@@ -50,7 +57,7 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
     rows = [
         {
             "task": each.task,
-            "key": app._redactor().unique_key(each.task, each.key) or "",
+            "key": each.key,
             "job": each.job,
             "status": states.get(each.job, "gone"),
             "until": iso_timestamp(each.expires_at) or "forever",
@@ -66,6 +73,7 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
 @click.argument("task")
 @click.argument("key")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
@@ -78,9 +86,11 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     released = app.release_key(task, key)
-    shown = app._redactor().unique_key(task, key)
+    shown = shown_unique_key(app.store, redactor_of(app), task, key)
     if released is not None:
-        audit(app, "release", f"released the key {shown!r} of task {task!r}", ids=[released.job], jobs=0)
+        recorded = shown_unique_key(app.store, app._redactor(), task, key)
+        [released] = _redacted(app, redactor_of(app), [released])
+        audit(app, "release", f"released the key {recorded!r} of task {task!r}", ids=[released.job], jobs=0)
     row = holder_of(previews(app.store), task, app._client.stored_key(key) or key)
     holder = None if row is None else row.id
     if wants_json(ctx, as_json):
@@ -89,3 +99,12 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     echo(f"{task} has no lasting key {shown!r}" if released is None else f"released the key {shown!r} of {task}")
     if holder is not None:
         echo(f"job {holder} keeps the key until it finishes")
+
+
+def _redacted(app: Rota, redactor: Redactor, keys: list[LastingKey]) -> list[LastingKey]:
+    """Redact each key by its job or, if that is gone, by the declaration of its task."""
+    secrets = dict(secrets_by_id(app.store, redactor, {each.job for each in keys}))
+    return [
+        replace(each, key=secrets[each.job].key(each.key) if each.job in secrets else redactor.unique_key(each.task, each.key))
+        for each in keys
+    ]

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import click
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed
@@ -14,6 +15,7 @@ from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.rules.limits.status import LimitStatus
 from rota.tasks.redaction.values import Redactor
@@ -33,6 +35,7 @@ COLUMNS = (
 @click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--limit", "max_rows", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
@@ -51,11 +54,12 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    statuses = app.limits()
+    statuses, redactor = app.limits(), redactor_of(app)
     setters = overrides_by(app.store, statuses[:max_rows])
     if as_json:
         records = [
-            limit_record(limit) | {"set_by": setters[limit.name].user if limit.name in setters else None}
+            limit_record(replace(limit, key=redactor.limit_key(limit.name, limit.key)))
+            | {"set_by": setters[limit.name].user if limit.name in setters else None}
             for limit in statuses[:max_rows]
         ]
         write_json({"limits": records, "more": max(0, len(statuses) - max_rows)})
@@ -64,7 +68,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         echo("no limits")
         return
     now = current_time(app)
-    write_table(COLUMNS, [limit_cells(limit, now, app._redactor()) for limit in statuses[:max_rows]])
+    write_table(COLUMNS, [limit_cells(limit, now, redactor) for limit in statuses[:max_rows]])
     if screen_width() is None:
         return
     for record in setters.values():

@@ -20,6 +20,7 @@ from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import json_option, wants_json, write_json
+from rota.cli.output.secrets import redactor_of, secrets_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.codec import encode_untyped
@@ -30,7 +31,6 @@ from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.options import INHERITABLE
 from rota.rules.schedules.text import local_time, timing_text, timing_warning
-from rota.tasks.redaction.values import masked_json
 
 _COLUMNS = (
     name_column("task"),
@@ -63,6 +63,7 @@ C = TypeVar("C", bound=Callable[..., Any])
 @click.option("--limit", type=click.IntRange(min=1), help=f"Maximum to list. Default: {_TABLE_LIMIT}, or all with --json.")
 @click.option("--after", nargs=2, metavar="TASK NAME", help="List the schedules that follow this one.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON, with each schedule's next and last five runs.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def schedules(
@@ -87,7 +88,8 @@ def schedules(
     page, states = found[:limit], run_states(app.store, found[:limit])
     following = [page[-1].task, page[-1].name] if len(found) > len(page) else None
     if as_json:
-        write_json({"schedules": [schedule_record(each, states) for each in page], "after": following})
+        redactor = redactor_of(app)
+        write_json({"schedules": [schedule_record(each, redactor, states) for each in page], "after": following})
     elif page:
         now = current_time(app)
         write_table(_COLUMNS, [_cells(each, states, now) for each in page])
@@ -103,6 +105,7 @@ def _named(command: C) -> C:
         click.argument("task"),
         click.argument("name", default="default"),
         click.option("--json", "as_json", is_flag=True, help="Print JSON."),
+        secrets_option,
         app_or_url_options,
         click.pass_context,
     )
@@ -131,6 +134,7 @@ def _fields(command: C) -> C:
         click.option("--key", help="Unique key: skip a run while an unfinished job of the task has it. '' removes it."),
         click.option("--dry-run", is_flag=True, help="Show the next runs, and store nothing."),
         click.option("--json", "as_json", is_flag=True, help="Print JSON."),
+        secrets_option,
         app_or_url_options,
         click.pass_context,
     )
@@ -246,6 +250,7 @@ def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: boo
 @click.argument("task")
 @click.argument("name", required=False)
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
@@ -271,7 +276,7 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     else:
         audit(app, "run", f"{ran} as job {job.id}", ids=[job.id])
     if wants_json(ctx, as_json):
-        write_json(enqueued_record(job))
+        write_json(enqueued_record(job, redactor_of(app), app.store))
     else:
         echo(job.id)
 
@@ -321,7 +326,7 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
     key = schedule.task, schedule.name
     pause = pauses_by(app.store, [key]).get(key) if schedule.status == "paused" else None
     if wants_json(ctx, as_json):
-        write_json(schedule_record(schedule, states) | {"paused_by": pause and pause.user})
+        write_json(schedule_record(schedule, redactor_of(app), states) | {"paused_by": pause and pause.user})
         return
     source = "stored" if schedule.stored else "declared in code"
     timing = timing_text(schedule.cron, schedule.zone)
@@ -329,9 +334,8 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
     if pause is not None:
         echo(f"paused by {pause.user} at {iso_timestamp(pause.at)}")
     if (job := schedule.job) is not None:
-        redactor = app._redactor()
-        arguments = masked_json(job.args, redactor.arguments(job))
-        unique = redactor.unique_key(job.task, job.key)
+        secrets = secrets_of(app, job)
+        arguments, unique = secrets.arguments_json(), secrets.key(job.key)
         echo(f"arguments {arguments}, queue {job.queue}, priority {job.priority}" + (f", key {unique}" if unique else ""))
     if schedule.inherited:
         echo(f"follows its task in {', '.join(schedule.inherited)}")

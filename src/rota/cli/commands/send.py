@@ -11,6 +11,7 @@ from click.core import ParameterSource
 from rota._utils.text import parse_bool
 from rota.admin.arguments import loads
 from rota.admin.records import enqueued_record
+from rota.admin.secrets import shown_unique_key
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.backfill.command import send_rows
@@ -20,6 +21,7 @@ from rota.cli.commands.jobs.wait import exit_with_outcome
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.params import time_left, timestamp
 from rota.codec import Signature, encode_untyped
 from rota.codec.json_values import encode_json
@@ -90,6 +92,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
 @click.option("--resume", type=Run.parse, metavar="TOKEN", help="With --from: go on after the interruption that printed TOKEN.")
 @click.option("--wait", is_flag=True, help="Wait for the job, and exit with status 0 only if it succeeds.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON. With --from and --wait: JSON Lines, not CSV.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def send(
@@ -140,7 +143,11 @@ def send(
         audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])
     if job.existed:
         effect = "it was replaced" if replaces else "none was added"
-        key = "that key" if options["key"] is None else f"the key {options['key']!r}"
+        key = (
+            "that key"
+            if options["key"] is None
+            else f"the key {shown_unique_key(app.store, redactor_of(app), name, options['key'])!r}"
+        )
         lasts = options["key_until"] not in (None, "finished", "started") or app._client.defaults(name).key_for is not None
         holder = "an earlier" if lasts else "an unfinished"
         echo(f"rota: {holder} job of {name} has {key}, so {effect}", err=True)
@@ -149,7 +156,7 @@ def send(
     if wait:
         exit_with_outcome(ctx, app, job, None, {"existed": job.existed} if as_json else None)
     elif as_json:
-        write_json(enqueued_record(job))
+        write_json(enqueued_record(job, redactor_of(app), app.store))
 
 
 def _check_options(ctx: click.Context) -> None:

@@ -16,6 +16,7 @@ from rota.cli.loader.options import app_or_url_options, current_time, open_exist
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import short_id
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import secrets_option, shown_jobs
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
 from rota.model import Filter, JobRow, State, WorkerRow
@@ -54,6 +55,7 @@ _JOBS = (
 @click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
 @click.option("--limit", type=click.IntRange(min=1), default=1000, show_default=True, help="Maximum number of running jobs.")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
@@ -74,7 +76,7 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     known = app.workers()
     usage = usage_of(app.store, known)
     if as_json:
-        running = previews(app.store).find(Filter((State.RUNNING,)), min(limit, MAX_INT32))
+        running = shown_jobs(app, previews(app.store).find(Filter((State.RUNNING,)), min(limit, MAX_INT32)))
         write_json(
             {"workers": [_record(worker, running, usage.get(worker.id)) for worker in known], "more": len(running) == limit}
         )
@@ -92,7 +94,7 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     if running:
         echo()
         names = {worker.id: worker.name for worker in known}
-        oldest_first = sorted(running, key=lambda job: (job.claimed_at or 0, job.id))
+        oldest_first = sorted(shown_jobs(app, running), key=lambda job: (job.claimed_at or 0, job.id))
         write_table(_JOBS, [_job_cells(job, names, now, work.sizes.get(job.id)) for job in oldest_first])
     if len(running) == limit:
         echo(styled(f"there may be more than {plural(limit)}: raise --limit", dim=True))

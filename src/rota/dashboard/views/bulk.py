@@ -26,6 +26,7 @@ from rota.admin.effects import effects_of
 from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
 from rota.admin.search import count_by_state, oldest_enqueued
+from rota.admin.secrets import shown_unique_key
 from rota.admin.selection import as_counted, can_change, changeable, ran_since
 from rota.codec.values import brief
 from rota.dashboard import forms
@@ -69,7 +70,11 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
         shown["oldest"] = min((job.created_at for job in jobs), default=None)
-        shown |= {"errors": groups_among(page.store, jobs), "examined_all": True, "awaiting": _awaiting(page, jobs)}
+        shown |= {
+            "errors": groups_among(page.store, jobs, page.site.redactor),
+            "examined_all": True,
+            "awaiting": _awaiting(page, jobs),
+        }
         return page.render(
             "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
         )
@@ -79,7 +84,9 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     sampled = count.before is not None or len(jobs) < count.jobs
     # Jobs beyond the sample may be in any of the states that the search allows.
     possible = [state for state in map(State, search.states) if sampled and not search.by_failure]
-    errors, examined_all = _errors(page, search, jobs) if sampled else (groups_among(page.store, jobs), True)
+    errors, examined_all = (
+        _errors(page, search, jobs) if sampled else (groups_among(page.store, jobs, page.site.redactor), True)
+    )
     shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
     return page.render(
         "confirm.html",
@@ -119,11 +126,11 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     rest = replace(search, states=(), queue=None, task=None, failing=False, error_type=None, error_group=None)
     rest = replace(rest, failed_since=None)
     if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
-        return groups_among(page.store, sample), False
+        return groups_among(page.store, sample, page.site.redactor), False
     jobs = replace(
         page.failing, failed=page.failing.failed if failed else [], retrying=page.failing.retrying if waiting else []
     )
-    found = jobs.groups(page.store, search, since=search.failed_since, counts=page.all_counts)
+    found = jobs.groups(page.store, search, page.site.redactor, since=search.failed_since, counts=page.all_counts)
     return found.groups, found.complete
 
 
@@ -236,7 +243,9 @@ def _change_matching(page: Page, wanted: Change) -> Response:
             if monotonic() >= deadline:
                 return _progress(page, "Counting the jobs again.", {"before": before, "matched": 0, "recounted": recounted})
     with page.changing(wanted, continues=forms.integer(values, "recorded")) as bulk:
-        bulk.matching = describe_filters(filters | {"key": page.site.redactor.unique_key(search.task, search.key)})
+        bulk.matching = describe_filters(
+            filters | {"key": shown_unique_key(page.store, page.site.redactor, search.task, search.key)}
+        )
         bulk.seen, bulk.changed, bulk.followers, bulk.spared, bulk.dependents, stranded = (
             forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "spared", "dependents", "stranded")
         )

@@ -65,7 +65,9 @@ def show(page: Page) -> Response:
 
 def problems_of(page: Page) -> list[Problem]:
     site, app = page.site, page.app
-    problems = check.check_jobs(page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks)
+    problems = check.check_jobs(
+        page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks, redactor=site.redactor
+    )
     problems += check.check(
         page.store, site.max_wait, app.now(), site.max_pause, app._schedule_registry, site.ignore, counts=page.counts
     )

@@ -21,6 +21,7 @@ from rota.model import StoredSchedule
 from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.text import local_time, timing_warning
+from rota.tasks.redaction.values import REDACTED
 
 _PAGE_SIZE = 50
 
@@ -82,7 +83,7 @@ def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
         "args": job.args if is_public else "",
         "queue": "" if "queue" in schedule.inherited else job.queue,
         "priority": "" if "priority" in schedule.inherited else str(job.priority),
-        "key": "" if "key" in schedule.inherited else job.key or "",
+        "key": "" if "key" in schedule.inherited else page.secrets(job).key(job.key) or "",
     }
 
 
@@ -182,11 +183,11 @@ def _render_form(
 
 
 def _form_of(values: Mapping[str, str], old: Schedule | None) -> ScheduleForm:
-    """An empty field follows the task, but a key that is switched off stays so."""
+    """An empty field follows the task, but a key that is switched off stays so. A redacted key stays too."""
     has_no_key = old is not None and old.job is not None and old.job.key is None
     may_inherit = ("queue", "priority") if has_no_key else ("queue", "priority", "key")
-    when, zone, catch_up, args, queue = (
-        values.get(field, "").strip() for field in ("when", "zone", "catch_up", "args", "queue")
+    when, zone, catch_up, args, queue, key = (
+        values.get(field, "").strip() for field in ("when", "zone", "catch_up", "args", "queue", "key")
     )
     return ScheduleForm(
         when=when,
@@ -197,7 +198,7 @@ def _form_of(values: Mapping[str, str], old: Schedule | None) -> ScheduleForm:
         args=_arguments(args) if args else None,
         queue=queue or None,
         priority=forms.integer(values, "priority"),
-        key=values.get("key", "").strip() or None,
+        key=key if key not in ("", REDACTED) else None,
         inherit=tuple(name for name in may_inherit if name in values and not values[name].strip()),
     )
 

@@ -18,11 +18,11 @@ from rota.rules.outcomes import is_retained
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:
-    from rota.tasks.redaction import logs as log_redaction
+    from rota.tasks.redaction import texts as log_redaction
     from rota.tasks.redaction import values as redaction
 else:
     redaction = LazyModule("rota.tasks.redaction.values")
-    log_redaction = LazyModule("rota.tasks.redaction.logs")
+    log_redaction = LazyModule("rota.tasks.redaction.texts")
 
 _COPY_BYTES = 2_000_000
 """How much of a call's log is copied to its items, all together."""

@@ -10,15 +10,12 @@ from functools import lru_cache
 from types import UnionType
 from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
-from msgspec.structs import replace
-
 from rota._utils.signatures import read_signature
 from rota.codec.pending import readable_payload
 from rota.codec.previews import OPEN, Cut, closed
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.context_facts import METADATA
-from rota.rules.explain import Explanation
 from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden
 from rota.tasks.declaration.keys import FairKey, UniqueKey
@@ -33,6 +30,10 @@ REDACTED = Hidden("[redacted]")
 TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
 _NOT_SHOWN = Hidden("[not shown]")
+_MAIL_CONTENT = Hidden(REDACTED)
+"""It is not `REDACTED` itself, so its lines are no secrets of their own: they repeat the subject and the recipients."""
+_MAIL_FIELDS = frozenset({"sender", "recipients", "message_id", "content"})
+"""How a `RenderedMessage` is stored. Its task may have any name, and its class is unknown without the app."""
 _MAX_DEPTH = 50
 _TRACE_FIELD = re.compile(
     "traceparent|tracestate|baggage|sentry-trace|sentry-baggage|b3|uber-trace-id|x-amzn-trace-id|x-cloud-trace-context"
@@ -69,6 +70,8 @@ class Redactor:
     {'max_tokens': 9, 'token': '[redacted]', 'headers': [['Cookie', '[redacted]']]}
     """
 
+    hides = True
+
     def __init__(self, tasks: Mapping[str, DeclaredTask] | None = None, words: Iterable[str] = ()) -> None:
         self._tasks = {} if tasks is None else tasks
         self._words = [_letters(word) for word in (*SECRET_WORDS, *words)]
@@ -77,23 +80,11 @@ class Redactor:
             raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
         self._secret_words = lru_cache(4096)(lambda key: [word for word in self._words if _has_word(key, word)])
         self._parameters = lru_cache(1024)(lambda task: _positional_names(self._tasks[task].function))
+        self._defaults = lru_cache(1024)(lambda task: _text_defaults(self._tasks[task].function))
 
     def payload(self, text: str) -> Any:
         """Decode stored JSON and redact it."""
         return _marked(text, self._redact(_decode(text), (), 0))
-
-    def job(self, row: JobRow) -> JobRow:
-        """Return the job with placeholders for its secrets."""
-        return replace(
-            row,
-            args=masked_json(row.args, self.arguments(row)),
-            context=row.context and masked_json(row.context, self.payload(row.context)),
-            key=self.unique_key(row.task, row.given_key),
-            debounce_key=None,  # it is part of `given_key`
-            fair=row.fair and self.fair_key(row.fair),
-            held_by=row.held_by and (row.held_by[0], self.limit_key(*row.held_by)),
-            result=row.result and masked_json(row.result, self.result(row)),
-        )
 
     def result(self, job: JobRow) -> Any:
         """Return a job's redacted result."""
@@ -121,7 +112,15 @@ class Redactor:
         names, rest = self._parameters(task)
         return [*(name for name in names if name not in arguments), *[rest] * len(unnamed)][: len(unnamed)]
 
-    def tags(self, job: JobRow) -> dict[str, str]:
+    def knows(self, task: str) -> bool:
+        """Return whether the task's code is at hand."""
+        return task in self._tasks
+
+    def secret_defaults(self, task: str) -> list[str]:
+        """Return the defaults of a task's secret parameters. A job does not store them, but its keys may have them."""
+        return [value for name, value in self._defaults(task).items() if self.is_secret(name)] if self.knows(task) else []
+
+    def tags(self, job: JobRow | NewJob | Claimed) -> dict[str, str]:
         """Return a job's metadata without its secrets and the fields of tracing."""
         return {name: value for name, value in _own_metadata(job).items() if not self.is_secret(name, value)}
 
@@ -157,41 +156,33 @@ class Redactor:
         return bool(words) and not is_count and (words, _letters(key)) != (["token"], "tokens")
 
     def hides_keys(self, limit: str) -> bool:
-        """Return whether a limit's partition keys are made from a secret argument."""
+        """Return whether a limit's partition keys may be made from a secret. With a job at hand, use `JobSecrets`."""
         declared = [each for task in self._tasks.values() for each in task.limits if each.name == limit]
-        names = [name for each in declared if each.key for name in named_parameters(each.key)]
-        if not any(each.key_arguments for each in declared):
-            # The task's code is missing, or its key takes any argument. By default a limit's name ends with those of its key.
-            names += limit.partition(" by ")[2].split(", ")
-        return self._has_secret(names)
+        if any(self._has_secret(each.task, named_parameters(each.key)) for each in declared if each.key):
+            return True
+        if any(each.key_arguments for each in declared):
+            return False
+        # The task's code is missing, or its key takes any argument. By default a limit's name ends with those of its key.
+        return self._has_secret("", limit.partition(" by ")[2].split(", "))
 
     def limit_key(self, limit: str, key: str) -> str:
-        """Return the key of a limit's partition for display."""
+        """Return the key of a limit's partition for a list of keys."""
         return REDACTED if key and self.hides_keys(limit) else key
 
     def unique_key(self, task: str | None, key: str | None) -> str | None:
-        """Return a unique key for display. Without `task`, it is hidden if any task makes its keys from a secret argument."""
-        functions = (each.unique_key for name, each in self._tasks.items() if task in (name, None))
-        return REDACTED if key and self._take_secret(functions) else key
+        """Return a unique key that no job has. Without `task`, it is hidden if any task makes its keys from a secret."""
+        functions = {name: each.unique_key for name, each in self._tasks.items() if task in (name, None)}
+        return REDACTED if key and any(self._has_secret(name, each.named) for name, each in functions.items() if each) else key
 
-    def fair_key(self, key: str) -> str:
-        """Return a fairness key for display. It is hidden if any task makes its keys from a secret argument."""
-        return REDACTED if self._take_secret(task.fair for task in self._tasks.values()) else key
+    def hides_fair_keys(self, task: str) -> bool:
+        """Return whether a task's fairness keys may be made from a secret."""
+        function = self._tasks[task].fair if self.knows(task) else None
+        return function is not None and self._has_secret(task, function.named)
 
-    def sentences(self, explanation: Explanation) -> list[str]:
-        """Return an explanation's sentences without a secret partition key."""
-        if (limit := explanation.room) is None:
-            return explanation.sentences
-        shown = self.limit_key(limit.name, limit.key)
-        return [text.replace(f"key {limit.key}", f"key {shown}") for text in explanation.sentences]
-
-    def _take_secret(self, functions: Iterable[FairKey | UniqueKey | None]) -> bool:
-        """Return whether any of these key functions names a secret argument."""
-        return self._has_secret(name for each in functions if each for name in each.named)
-
-    def _has_secret(self, parameters: Iterable[str]) -> bool:
-        """Return whether one of these parameters is secret. One that is named like a count, such as `max_tokens`, is not."""
-        return any(self.is_secret(name, 0) for name in parameters)
+    def _has_secret(self, task: str, parameters: Iterable[str]) -> bool:
+        """Return whether one of these parameters, or a field of its type, is secret. A count such as `max_tokens` is not."""
+        hints = self._hints(task)
+        return any(self.is_secret(each, 0) for name in parameters for each in (name, *_field_names(hints.get(name, ()))))
 
     def _may_be_secret(self, task: str, arguments: Mapping[str, Any]) -> bool:
         """Return whether an unnamed argument may be secret, given that any named one may be missing from `arguments`."""
@@ -214,6 +205,8 @@ class Redactor:
             shown = {key: self._member(key, item, hints and _inner(hints, key), depth) for key, item in value.items()}
             if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
                 shown["value"] = REDACTED
+            if "content" in value and value.keys() >= _MAIL_FIELDS:
+                shown["content"] = _MAIL_CONTENT
             if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
                 shown["value"] = _NOT_SHOWN
             return shown
@@ -230,6 +223,18 @@ class Redactor:
     def _names_secret(self, name: object, value: object) -> bool:
         """Return whether two values are the name and the value of a secret header."""
         return isinstance(name, str) and bool(_HEADER_NAME.fullmatch(name)) and self.is_secret(name, value)
+
+
+class Unredacted(Redactor):
+    """Hides nothing, for an operator who asks to see the secrets."""
+
+    hides = False
+
+    def is_secret(self, key: str, value: object = "") -> bool:
+        return False
+
+    def _redact(self, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
+        return value
 
 
 def masked_json(stored: str, redacted: object) -> str:
@@ -254,7 +259,7 @@ def _marked(text: str | None, shown: Any) -> Any:
     return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown
 
 
-def _own_metadata(job: JobRow) -> dict[str, str]:
+def _own_metadata(job: JobRow | NewJob | Claimed) -> dict[str, str]:
     metadata = METADATA.read(job.context) or {}
     return {name: value for name, value in metadata.items() if not _TRACE_FIELD.fullmatch(name)}
 
@@ -288,6 +293,26 @@ def _positional_names(function: Any) -> tuple[list[str], str]:
     parameters = read_signature(function).parameters.values()
     rest = next((each.name for each in parameters if each.kind is each.VAR_POSITIONAL), "")
     return [each.name for each in parameters if each.kind in _POSITIONAL], rest
+
+
+def _text_defaults(function: Any) -> dict[str, str]:
+    return {name: each.default for name, each in read_signature(function).parameters.items() if isinstance(each.default, str)}
+
+
+def _field_names(hints: tuple[Any, ...]) -> set[str]:
+    """Return the names of the fields of these types, and of the types inside them."""
+    names: set[str] = set()
+    pending, seen = list(hints), []
+    while pending:
+        if (hint := pending.pop()) in seen:
+            continue
+        seen.append(hint)
+        pending += _inner((hint,))
+        if isinstance(owner := get_origin(hint) or hint, type):
+            for name, inner in _hints_of(owner).items():
+                names.add(name)
+                pending += inner
+    return names
 
 
 @lru_cache(1024)

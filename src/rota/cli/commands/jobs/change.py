@@ -44,6 +44,7 @@ from rota.cli.commands.jobs.filters import (
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
+from rota.cli.output.secrets import redactor_of, secrets_of, secrets_option
 from rota.cli.params import time_left, timestamp
 from rota.model import FINAL, TRANSITIONS, Changed, JobRow, State, Transition
 from rota.rules.options import EDIT_FINISHED, edit_of
@@ -59,7 +60,7 @@ def add_to(group: click.Group) -> None:
 def _change_options(command: Callable[..., None]) -> Callable[..., None]:
     """Add the arguments and options that the four commands share, except the filters."""
     command = click.pass_context(command)
-    command = app_or_url_options(command)
+    command = secrets_option(app_or_url_options(command))
     command = click.option("--json", "as_json", is_flag=True, help="Print JSON with each job's state before and after.")(
         command
     )
@@ -294,7 +295,7 @@ def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
         return
     page = parent.params
     before = page["before"] and resolve_id(app, page["before"])
-    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=app._redactor())
+    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=redactor_of(app))
     listed = len(list(islice(matches(before=before, oldest_first=page["oldest_first"]), page["limit"])))
     if len(list(islice(matches(), listed + 1))) > listed:
         raise click.UsageError(
@@ -386,7 +387,8 @@ def preview_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, kee
     plan, revived = retry_plan(app.store, job, step), _followers(app, job, followers)
     if as_json:
         counts = {state.value: (state is job.state) + revived * (state is State.CANCELLED) for state in State}
-        steps = {"again": [step_record(each) for each in plan.again], "kept": [step_record(each) for each in plan.kept]}
+        secrets, parts = secrets_of(app, job), {"again": plan.again, "kept": plan.kept}
+        steps = {name: [step_record(secrets.step(each)) for each in part] for name, part in parts.items()}
         signals = {"signals": dict.fromkeys(plan.signals, "kept" if keep_signals else "forgotten")}
         write_json({"dry_run": True, "jobs": counts, "total": 1 + revived} | steps | signals)
         return

@@ -11,6 +11,7 @@ from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.humanize import COLOURS
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import wrap_text
 from rota.codec.text import clean
 from rota.model import State
@@ -22,6 +23,7 @@ _APP_HINT = "Limits are defined in task code: pass --app to see this task's limi
 @click.command(short_help="Explain why a job is not running.")
 @click.argument("id")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def explain(ctx: click.Context, id: str, as_json: bool) -> None:
@@ -37,14 +39,14 @@ def explain(ctx: click.Context, id: str, as_json: bool) -> None:
       rota jobs explain 9f3a61 --app shop.tasks:app --json
     """
     app = open_existing_app(ctx)
-    explanation = app.explain(resolve_id(app, id))
+    explanation = app._client.explain(resolve_id(app, id), redactor_of(app))
     if explanation.task not in app.tasks and _depends_on_code(explanation):
         explanation = replace(explanation, sentences=[*explanation.sentences, _APP_HINT])
     if as_json:
         write_json(explanation_record(explanation))
         return
     echo(styled(explanation.task, bold=True), "  ", styled(explanation.status, fg=COLOURS[explanation.status], bold=True))
-    for sentence in app._redactor().sentences(explanation):
+    for sentence in explanation.sentences:
         for line in wrap_text(clean(sentence, 4_000), first="  "):
             echo(line)
 

@@ -14,6 +14,7 @@ from rota.cli.commands.jobs.filters import filter_options, given_filters, search
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Column, name_column, write_table
 from rota.codec.text import one_line
 from rota.rules.error_groups import public_name
@@ -34,6 +35,7 @@ _MAX_SUMMED = 10
 @filter_options
 @click.option("--all-messages", "every_message", is_flag=True, help="List the rarer messages one by one.")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any) -> None:
@@ -49,8 +51,8 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
     """
     filters, app = given_filters(ctx), open_existing_app(ctx)
     search = search_of(app, filters | {"failing": True})
-    rows = all_matches(previews(app._callers_store), search, now=app.now(), redactor=app._redactor())
-    groups = groups_among(app.store, rows, fold=folds(search) and not every_message)
+    rows = all_matches(previews(app._callers_store), search, now=app.now(), redactor=redactor_of(app))
+    groups = groups_among(app.store, rows, redactor_of(app), fold=folds(search) and not every_message)
     if as_json:
         names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id", "messages")
         write_json({"failures": [{name: getattr(group, name) for name in names} for group in groups]})

@@ -48,6 +48,7 @@ from rota.cli.output.console import echo, styled
 from rota.cli.output.csv import write_csv
 from rota.cli.output.humanize import COLOURS, job_timing, short_id
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import redactor_of, secrets_of, secrets_of_all, secrets_option, shown_jobs
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
@@ -59,7 +60,6 @@ from rota.rules.workers.prefetch import is_starting
 from rota.stores.base import Store
 from rota.stores.previews import cut_job, previews
 from rota.stores.shared.worker_names import worker_labels
-from rota.tasks.redaction.values import Redactor, masked_json
 from rota.tasks.steps.saved import SavedStep
 
 _COLUMNS = (
@@ -100,7 +100,8 @@ _MAX_READ = 200_000
 @click.option("--limit", type=click.IntRange(min=1), default=50, show_default=True, help="Maximum number of jobs.")
 @click.option("--before", metavar="ID", help="List jobs older than this one. Pass a page's last id to get the next page.")
 @json_option
-@click.option("--csv", "as_csv", is_flag=True, help="Print CSV, with secrets redacted.")
+@click.option("--csv", "as_csv", is_flag=True, help="Print CSV.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def jobs(
@@ -143,16 +144,16 @@ def jobs(
     rows = find(store, which, limit, None if next_first else before, app._queues())
     if not next_first and (needs_search(filters) or oldest_first):
         wanted = search_of(app, filters)
-        found = all_matches(store, wanted, before=before, now=app.now(), redactor=app._redactor(), oldest_first=oldest_first)
+        found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor_of(app), oldest_first=oldest_first)
         rows = list(islice(found, limit))
     next_id = rows[-1].id if len(rows) == limit else None
     if next_first:
         rows, next_id = _next_to_run(app, store, search_of(app, filters), limit, before)
     if as_json:
-        write_json({"jobs": [job_record(row) for row in rows], "next": next_id})
+        write_json({"jobs": [job_record(row) for row in shown_jobs(app, rows)], "next": next_id})
         return
     if as_csv:
-        records = map(job_record, map(app._redactor().job, rows))
+        records = map(job_record, shown_jobs(app, rows))
         write_csv([_CSV_COLUMNS, *([record.get(name) for name in _CSV_COLUMNS] for record in records)])
         if next_id is not None:
             echo(f"rota: there may be more: raise --limit, or add --before {next_id}", err=True)
@@ -172,7 +173,7 @@ def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: st
     """Return a page of scheduled jobs, and the `--before` of the next page."""
     rows: list[JobRow] = []
     while True:
-        page = search_scheduled(store, search, limit=limit - len(rows), before=before, now=app.now(), redactor=app._redactor())
+        page = search_scheduled(store, search, limit=limit - len(rows), before=before, now=app.now(), redactor=redactor_of(app))
         rows += page.jobs
         before = page.before
         if not page.truncated:
@@ -180,9 +181,10 @@ def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: st
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
-    now, redactor = current_time(app), app._redactor()
+    now = current_time(app)
     waits = read_waits(app.store).by_job() if any(row.listening for row in rows) else {}
-    write_table(_COLUMNS, [_cells(redactor.job(row), now, waits.get(row.id, []), redactor.tags(row)) for row in rows])
+    shown = ((each.job(), each.tags()) for each in secrets_of_all(app, rows))
+    write_table(_COLUMNS, [_cells(job, now, waits.get(job.id, []), tags) for job, tags in shown])
 
 
 def _cells(row: JobRow, now: Micros, waits: list[SignalWait], tags: dict[str, str]) -> dict[str, Cell | str]:
@@ -257,12 +259,13 @@ def _group_cells(group: WaitGroup, now: Micros) -> dict[str, Cell | str]:
 @jobs.command("show", short_help="Show one job in detail.")
 @click.argument("id")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def show(ctx: click.Context, id: str, as_json: bool) -> None:
     """Show a job's arguments, propagated context, parents, steps, attempts with their tracebacks, progress and result.
 
-    ID is the job's id, or at least its last four characters, as shown in log lines. Only --json shows secret arguments.
+    ID is the job's id, or at least its last four characters, as shown in log lines.
 
     \b
     Examples:
@@ -271,12 +274,16 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     """
     app = open_existing_app(ctx)
     job = app.get(resolve_id(app, id))
-    row, attempts = job.row, job.attempts()
+    row = job.row
+    secrets = secrets_of(app, row if as_json else cut_job(row, _MAX_READ))
+    shown, attempts = secrets.job(), [secrets.attempt(each) for each in job.attempts()]
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row, whole=as_json)
     marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
     call, lasting = last_call(app.store, row), key_of(app.store, row)
-    unread = unread_of(app.store, row.id)
+    steps, unread = [secrets.step(each) for each in steps], unread_of(app.store, row.id).without(secrets)
+    marks = replace(marks, warnings=[secrets.text(each) for each in marks.warnings])
+    call = call and replace(call, progress=secrets.progress(call.progress))
     if as_json:
         workflow = {
             "parents": waiting_record(parents),
@@ -288,12 +295,11 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
             "warnings": marks.warnings,
             "changes": [audit_record(each) for each in changes],
             "call": call_record(call),
-            "lasting_key": None if lasting is None else key_record(lasting),
+            "lasting_key": None if lasting is None else key_record(replace(lasting, key=secrets.key(lasting.key))),
         }
-        write_json(job_record(row) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
+        write_json(job_record(shown) | {"attempts": [attempt_record(each) for each in attempts]} | workflow)
         return
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.store.workers())
-    shown = app._redactor().job(cut_job(row, _MAX_READ))
     if call is not None:
         shown = replace(shown, progress=call.progress)
     _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
@@ -420,13 +426,13 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
         else:
             value = step.value or "null"
             rejected = f"  (rejected{expects})" if step.receives and step.name in marks.rejected else ""
-            lines.append(f"{step.name} = {preview(masked_json(value, Redactor().step(step.name, value)), 200)}{rejected}")
+            lines.append(f"{step.name} = {preview(value, 200)}{rejected}")
     for index, line in enumerate(lines):
         _print_field("steps" if index == 0 else "", line)
 
 
 def _print_unread(unread: Unread) -> None:
-    lines = [f"{name} = {preview(masked_json(text, Redactor().step(name, text)), 200)}" for name, text in unread.messages]
+    lines = [f"{name} = {preview(text, 200)}" for name, text in unread.messages]
     for index, line in enumerate(lines + ["and more"] * unread.more):
         _print_field("" if index else "unread", line)
 

@@ -15,6 +15,7 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import write_json
+from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.rules.logs import LEVELS, LogLine, matches
 
 _POLL_INTERVAL = 0.5
@@ -28,6 +29,7 @@ _COLOURS = {"WARNING": "yellow", "ERROR": "red", "CRITICAL": "red"}
 @click.option("--level", type=click.Choice(LEVELS, case_sensitive=False), help="Print only lines of this level or above.")
 @click.option("--search", metavar="TEXT", help="Print only lines that contain this text, in any case.")
 @click.option("--json", "as_json", is_flag=True, help="Print JSON. With --follow, print one object per line.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def logs(
@@ -62,7 +64,7 @@ def logs(
 
 
 def _read(app: Rota, id: str, follow: bool) -> Iterator[LogLine]:
-    redactor, after = app._redactor(), (0, 0)
+    redactor, after = redactor_of(app), (0, 0)
     while True:
         ended = not follow or all(row.state.final for row in app.store.get([id]))  # first: a log precedes its outcome
         for line in shown_log(app.store, id, redactor, after):

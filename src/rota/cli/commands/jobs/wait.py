@@ -13,6 +13,7 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import write_json
+from rota.cli.output.secrets import secrets_of, secrets_option
 from rota.cli.params import duration
 from rota.errors import JobNotFound, WaitTimeout
 from rota.model import JobRow, State
@@ -26,6 +27,7 @@ _TIMED_OUT = 124
 @click.argument("id")
 @click.option("--timeout", type=duration, help="Stop waiting after this long. The job goes on.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def wait(ctx: click.Context, id: str, timeout: float | None, as_json: bool) -> None:
@@ -63,10 +65,11 @@ def exit_with_outcome(
             f"job {job.id} is gone, so its outcome is unknown: it was deleted, or its app does not retain it. "
             "To wait for jobs, set keep_succeeded and keep_failed above zero"
         ) from error
+    secrets = secrets_of(app, job.row)
     if json_fields is not None:
-        write_json(job_record(job.row) | dict(json_fields))
+        write_json(job_record(secrets.job()) | dict(json_fields))
     elif not job.status.final:
         echo(f"job {job.id} is still {job.status}: see rota jobs explain {job.id}", err=True)
     else:
-        echo(f"job {job.id} {job.status}{f': {job.reason}' if job.reason else ''}", err=True)
+        echo(f"job {job.id} {job.status}{f': {secrets.text(job.reason)}' if job.reason else ''}", err=True)
     ctx.exit(0 if job.status is State.SUCCEEDED and not lacks_result(app, job.row) else 1 if job.status.final else _TIMED_OUT)

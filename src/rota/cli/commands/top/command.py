@@ -15,6 +15,7 @@ from rota.cli.commands.top.snapshot import Snapshot, snapshot_record, take_snaps
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import write_json
+from rota.cli.output.secrets import secrets_option
 from rota.cli.output.tables import screen_width
 from rota.cli.params import duration
 from rota.codec.text import clean
@@ -36,6 +37,7 @@ _WINDOW = (5.0, 60.0)
 @click.option("--interval", type=duration, default="2s", show_default=True, help="Minimum time between refreshes.")
 @click.option("--once", is_flag=True, help="Print one snapshot and exit.")
 @click.option("--json", "as_json", is_flag=True, help="Print one snapshot as JSON and exit.")
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def top(ctx: click.Context, interval: float, once: bool, as_json: bool) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from msgspec import Struct
-from msgspec.structs import asdict, astuple
+from msgspec.structs import asdict, astuple, replace
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.admin.batches import running_jobs
@@ -16,6 +16,7 @@ from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
 from rota.app import Rota
 from rota.cli.loader.options import current_time
+from rota.cli.output.secrets import redactor_of, shown_jobs
 from rota.model import JobRow, State, Throughput, Unfinished, WorkerRow
 from rota.rules.limits.status import LimitStatus
 from rota.stores.partitions import holding_partitions
@@ -62,7 +63,7 @@ class Snapshot(Struct, frozen=True):
     limits: list[LimitStatus]
     """Limit partitions that hold jobs, ordered by the number held, highest first."""
     failures: list[JobRow]
-    """The most recently failed jobs."""
+    """The most recently failed jobs, redacted."""
     redactor: Redactor
 
     @property
@@ -97,8 +98,8 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
             (limit for limit in limits if limit.held),
             key=lambda limit: (-limit.held, limit.name, limit.key),
         ),
-        failures=previews(store).latest(State.FAILED, _FAILURES),
-        redactor=app._redactor(),
+        failures=shown_jobs(app, previews(store).latest(State.FAILED, _FAILURES)),
+        redactor=redactor_of(app),
         took=monotonic() - started,
     )
 
@@ -119,7 +120,9 @@ def snapshot_record(snapshot: Snapshot) -> dict[str, Any]:
             | {"jobs": snapshot.in_flight.get(each.id, 0), "rates": _rates_record(snapshot.worker_rates.get(each.id, Rates()))}
             for each in snapshot.workers
         ],
-        "limits": [limit_record(each) for each in snapshot.limits],
+        "limits": [
+            limit_record(replace(each, key=snapshot.redactor.limit_key(each.name, each.key))) for each in snapshot.limits
+        ],
         "failures": [job_record(each) for each in snapshot.failures],
     }
 

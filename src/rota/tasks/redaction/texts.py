@@ -1,4 +1,4 @@
-"""Finds the secret values of a job, and hides them in the lines of a log."""
+"""Finds the values that redaction has hidden, and hides them in texts such as log lines and error messages."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ import re
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
 from typing import Any
+from urllib.parse import quote, quote_plus
 
+from rota.codec.previews import OPEN, Cut, closed
 from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
 from rota.tasks.redaction.values import REDACTED
@@ -17,25 +19,34 @@ _SHORT = 4
 """A shorter secret is hidden only as a whole word."""
 _MAX_SECRETS = 5_000
 """With more spellings of secrets than this, searching for them would take too long, and the whole text is hidden."""
+_CUT = re.compile(rf"{CUT}(?:\Z| \([\d,]+ characters cut\))")
+"""Where a text was truncated before it was stored."""
 
 
 def secrets_in(values: Iterable[tuple[str | None, Any]]) -> set[str]:
     """Return the spellings of what is hidden in these values, each given as JSON and in its redacted form."""
-    secrets: set[str] = set()
-    for text, shown in values:
-        with suppress(ValueError, RecursionError):
-            secrets.update(form for value in _hidden(json.loads(text or "null"), shown) for form in _spellings(value))
-    return secrets
+    return spellings_of(each for text, shown in values for each in hidden_in(text, shown))
+
+
+def hidden_in(text: str | None, shown: Any) -> list[str]:
+    """Return the strings and numbers of a JSON text that are redacted in `shown`."""
+    with suppress(ValueError, RecursionError):
+        return list(_hidden(json.loads(closed(text) if isinstance(text, Cut) else text or "null"), shown))
+    return []
+
+
+def spellings_of(secrets: Iterable[str]) -> set[str]:
+    return {form for secret in secrets for form in _spellings(secret)}
 
 
 def occurring(secrets: set[str], texts: list[str]) -> set[str]:
-    """Return the secrets that are in these lines, or may begin in one that was cut."""
-    whole, cut = "\n".join(texts), "\n".join(text for text in texts if text.endswith(CUT))
+    """Return the secrets that are in these texts, or may begin in one that was cut."""
+    whole, cut = "\n".join(texts), "\n".join(filter(_CUT.search, texts))
     return {each for each in secrets if each in whole or each[:_SHORT] in cut}
 
 
 def masked(texts: list[str], secrets: set[str]) -> list[str]:
-    """Return the lines without the secrets."""
+    """Return the texts without the secrets."""
     if len(secrets) > _MAX_SECRETS:
         return [str(REDACTED)] * len(texts)
     whole = "\n".join(texts)
@@ -45,13 +56,16 @@ def masked(texts: list[str], secrets: set[str]) -> list[str]:
     pattern = re.compile(
         "|".join(re.escape(each) if len(each) >= _SHORT else rf"(?<!\w){re.escape(each)}(?!\w)" for each in present)
     )
-    return [pattern.sub(str(REDACTED), _without_cut_secret(text, present)) for text in texts]
+    return [pattern.sub(str(REDACTED), _without_cut_secrets(text, present)) for text in texts]
 
 
 def _hidden(value: Any, shown: Any) -> Iterator[str]:
     """Yield the strings and numbers of `value` that are redacted in `shown`."""
     hidden = shown is REDACTED
+    if not hidden and value == shown:  # much faster than walking it
+        return
     if isinstance(value, dict) and (hidden or isinstance(shown, dict)):
+        value.pop(OPEN, None)
         for key, item in value.items():
             yield from _hidden(item, shown if hidden else shown.get(key))
     elif isinstance(value, list) and (hidden or isinstance(shown, list)):
@@ -62,9 +76,11 @@ def _hidden(value: Any, shown: Any) -> Iterator[str]:
 
 
 def _spellings(secret: str) -> set[str]:
-    """Return how a secret appears in a log: as it is, line by line, inside a `repr` or JSON, and decoded from base64."""
+    """Return how a secret appears in a text: as it is, line by line, in a `repr`, JSON or a URL, and decoded from base64."""
     forms = {secret, *secret.splitlines(), repr(secret)[1:-1], json.dumps(secret)[1:-1]}
     forms.add(repr(f'"{secret}')[2:-1])  # inside a text with both kinds of quotes
+    raw = secret[:LINE_BYTES].encode(errors="replace")
+    forms |= {quote(raw), quote(raw, safe=""), quote_plus(raw)}
     with suppress(ValueError):
         data = base64.b64decode(secret, validate=True)
         if len(data) >= _SHORT:
@@ -72,15 +88,16 @@ def _spellings(secret: str) -> set[str]:
     return {escape(form[:LINE_BYTES]) for form in forms if form.strip()}
 
 
-def _without_cut_secret(text: str, secrets: list[str]) -> str:
-    """Hide the beginning of a secret at the end of a line that was cut."""
-    if not text.endswith(CUT):
-        return text
-    kept = text.removesuffix(CUT)
-    starts = [
-        found.start()
-        for each in secrets
-        for found in re.finditer(f"(?={re.escape(each[:_SHORT])})", kept)
-        if each.startswith(kept[found.start() :])
-    ]
-    return f"{kept[: min(starts)]}{REDACTED}{CUT}" if starts else text
+def _without_cut_secrets(text: str, secrets: list[str]) -> str:
+    """Hide the beginning of a secret wherever the text was cut."""
+    for cut in reversed(list(_CUT.finditer(text))):
+        kept = text[: cut.start()]
+        starts = [
+            found.start()
+            for each in secrets
+            for found in re.finditer(f"(?={re.escape(each[:_SHORT])})", kept)
+            if each.startswith(kept[found.start() :])
+        ]
+        if starts:
+            text = f"{kept[: min(starts)]}{REDACTED}{text[cut.start() :]}"
+    return text

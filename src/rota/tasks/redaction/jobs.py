@@ -1,0 +1,216 @@
+"""Hides a job's secret values in everything that is shown with the job."""
+
+from __future__ import annotations
+
+import json
+from contextlib import suppress
+from functools import cached_property
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
+
+from msgspec.structs import replace
+
+from rota.codec.pending import readable_payload
+from rota.model import AttemptRow, Claimed, Failure, JobRow, NewJob
+from rota.model.legacy_causes import cancelled_by
+from rota.rules.search import Hidden
+from rota.stores.previews import previews, whole_call
+from rota.tasks.redaction.texts import hidden_in, masked, occurring, spellings_of
+from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
+
+if TYPE_CHECKING:
+    from rota.stores.base import Store
+    from rota.tasks.steps.saved import SavedStep
+
+_Text = TypeVar("_Text", str, str | None)
+Causes = dict[str, set[str]]
+"""By the id of a job in a cascade, the secrets of its first cause. The jobs of a listing share it, to read each job once."""
+_DISTINCTIVE = 8
+"""A shorter secret may be in other data by chance. It is hidden in texts and keys, but not in results and other values."""
+
+
+class _Payload(NamedTuple):
+    stored: str
+    shown: Any
+    """With placeholders for the values that have secret names."""
+    text: str
+    """`shown` as JSON. It is `stored` itself if that is whole and has no secret."""
+
+
+class JobSecrets:
+    """The values that a redactor hides in a job's arguments, context and result. Each is redacted once, when first needed.
+
+    A text may quote what a preview lacks, or the error of another job. Both are read from `store`.
+
+    >>> job = NewJob(id="1", task="fetch", queue="default", args='{"api_key":"hunter2"}')
+    >>> secrets = JobSecrets(Redactor(), job)
+    >>> secrets.text("GET /?key=hunter2 failed"), secrets.key("shop:hunter2"), secrets.key("shop:7")
+    ('GET /?key=[redacted] failed', '[redacted]', 'shop:7')
+    """
+
+    def __init__(
+        self, redactor: Redactor, job: JobRow | NewJob | Claimed, store: Store | None = None, causes: Causes | None = None
+    ) -> None:
+        self._redactor = redactor
+        self._job = job
+        self._store = store
+        self._causes = {} if causes is None else causes
+
+    def job(self) -> JobRow:
+        """Return the job with placeholders for its secrets."""
+        row = self._job
+        assert isinstance(row, JobRow)
+        if not self._redactor.hides:
+            return row
+        return replace(
+            row,
+            args=self.arguments_json(),
+            context=self._context and self._json(self._context),
+            result=self.result_json(),
+            reason=self.text(row.reason),
+            progress=self.progress(row.progress),
+            key=self.key(row.key),
+            debounce_key=self.key(row.debounce_key),
+            fair=self.key(row.fair),
+            sequence=self.key(row.sequence),
+            held_by=row.held_by and (row.held_by[0], self.limit_key(*row.held_by)),
+        )
+
+    def arguments(self) -> Any:
+        """Return the redacted arguments. Unnamed ones are a list under `*`."""
+        return self.value(self._arguments.shown)
+
+    def arguments_json(self) -> str:
+        return self._json(self._arguments)
+
+    def result(self) -> Any:
+        return self._result and self.value(self._result.shown)
+
+    def result_json(self) -> str | None:
+        return self._result and self._json(self._result)
+
+    def context(self) -> Any:
+        return self._context and self.value(self._context.shown)
+
+    def tags(self) -> dict[str, str]:
+        """Return the job's metadata without its secrets and the fields of tracing."""
+        tags = self._redactor.tags(self._job)
+        return tags and self.value(tags)
+
+    def text(self, text: _Text) -> _Text:
+        """Return a text such as an error message, with a placeholder wherever it has a secret."""
+        if not text or not self.spellings:
+            return text
+        return masked([text], occurring(self.spellings, [text]))[0]
+
+    def key(self, key: _Text) -> _Text:
+        """Return a key or a sequence's name, or `REDACTED` if it has a secret or is a long part of one."""
+        if not key:
+            return key
+        bare = key.strip('"').casefold()  # a limit's key is JSON
+        is_part = len(bare) >= _DISTINCTIVE and any(bare in each.casefold() for each in self.spellings)
+        return REDACTED if is_part or self.text(key) != key else key
+
+    def limit_key(self, limit: str, key: str) -> str:
+        """Without the task's code, unnamed arguments are not known as secrets, so the limit's name counts too."""
+        return self.key(key if self._redactor.knows(self._job.task) else self._redactor.limit_key(limit, key))
+
+    def progress(self, stored: str | None) -> str | None:
+        """Return a progress report as JSON, with its note redacted."""
+        with suppress(ValueError, TypeError, KeyError, RecursionError):
+            report = json.loads(stored or "null")
+            if isinstance(note := report["note"], str) and (shown := self.text(note)) != note:
+                return json.dumps(report | {"note": shown})
+        return stored
+
+    def failure(self, failure: Failure) -> Failure:
+        return replace(failure, message=self.text(failure.message), trace=self.text(failure.trace))
+
+    def attempt(self, attempt: AttemptRow) -> AttemptRow:
+        return replace(attempt, failure=attempt.failure and self.failure(attempt.failure))
+
+    def step(self, step: SavedStep) -> SavedStep:
+        return replace(step, value=step.value and self.named(step.name, step.value), error=self.text(step.error))
+
+    def named(self, name: str, stored: str) -> str:
+        """Return the redacted JSON of a step's value or a message. Its name counts as its key."""
+        return self._json(_payload(stored, self._redactor.step(name, stored)))
+
+    def value(self, value: Any) -> Any:
+        """Return JSON data with a placeholder wherever a string repeats a distinctive secret."""
+        return _without(self._distinctive, value) if self._distinctive else value
+
+    @cached_property
+    def spellings(self) -> set[str]:
+        """How the secrets may appear in a text."""
+        if not self._redactor.hides:
+            return set()
+        job, store = self._job, self._store
+        if store is None or not isinstance(job, JobRow):
+            return spellings_of(self._hidden)
+        whole = whole_call(previews(store), job)
+        found = spellings_of(self._hidden if whole is job else JobSecrets(self._redactor, whole)._hidden)
+        return found | self._of_first_cause(store, job) if quotes_other_job(job) else found
+
+    def _of_first_cause(self, store: Store, job: JobRow) -> set[str]:
+        """Return the spellings of the job that began the cascade in which this one was cancelled, if that is still stored."""
+        found: set[str] = set()
+        passed, id = set(), cancelled_by(job)
+        while id is not None and id not in self._causes and id not in passed and (rows := previews(store).get([id])):
+            passed.add(id)
+            if (id := cancelled_by(rows[0])) is None:
+                found = JobSecrets(self._redactor, rows[0], store).spellings
+        found = self._causes.get(id or "", found)
+        self._causes.update(dict.fromkeys(passed, found))
+        return found
+
+    @cached_property
+    def _hidden(self) -> set[str]:
+        found = set(self._redactor.secret_defaults(self._job.task))
+        for each in (self._arguments, self._context, self._result):
+            if each is not None and each.text is not each.stored:
+                found.update(hidden_in(readable_payload(each.stored) if each is self._arguments else each.stored, each.shown))
+        return found
+
+    @cached_property
+    def _distinctive(self) -> list[str]:
+        return sorted((each for each in self._hidden if len(each) >= _DISTINCTIVE), key=len, reverse=True)
+
+    @cached_property
+    def _arguments(self) -> _Payload:
+        return _payload(self._job.args, self._redactor.arguments(self._job))
+
+    @cached_property
+    def _context(self) -> _Payload | None:
+        stored = self._job.context
+        return _payload(stored, self._redactor.payload(stored)) if stored else None
+
+    @cached_property
+    def _result(self) -> _Payload | None:
+        job = self._job
+        return _payload(job.result, self._redactor.result(job)) if isinstance(job, JobRow) and job.result else None
+
+    def _json(self, payload: _Payload) -> str:
+        """The payload is walked again only if its text has a secret."""
+        if not any(json.dumps(each, ensure_ascii=False)[1:-1] in payload.text for each in self._distinctive):
+            return payload.text
+        return masked_json(payload.text, self.value(payload.shown))
+
+
+def quotes_other_job(job: JobRow) -> bool:
+    """Return whether redacting a whole job reads the store: a follower's reason has the error that cancelled it."""
+    return job.reason is not None and cancelled_by(job) is not None
+
+
+def _payload(stored: str, shown: Any) -> _Payload:
+    return _Payload(stored, shown, masked_json(stored, shown))
+
+
+def _without(secrets: list[str], value: Any) -> Any:
+    if isinstance(value, dict):
+        return {_without(secrets, key): _without(secrets, item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [_without(secrets, item) for item in value]
+    if isinstance(value, str) and not isinstance(value, Hidden):
+        for each in secrets:
+            value = value.replace(each, REDACTED)
+    return value
