@@ -93,7 +93,7 @@ def test_purgeable_counts_jobs_without_deleting_them(clocked: Rota, clock: Clock
 
 
 def test_a_purge_leaves_unfinished_jobs_alone(clocked: Rota, clock: Clock) -> None:
-    clocked.named("t").using(delay=36_000 * DAY).enqueue()
+    clocked.named("t").using(delay="36000d").enqueue()
     clocked.send("t")
     clock.forward(1_000 * DAY)
     clocked.purge(succeeded=0, failed=0, cancelled=0)

@@ -112,4 +112,4 @@ worker.stop()
 app.close()
 """
     there = loaded(code)
-    assert there & (HEAVY - {"sqlite3"}) == loaded("") & HEAVY
+    assert there & (HEAVY - {"sqlite3", "subprocess"}) == loaded("") & HEAVY  # psutil imports subprocess

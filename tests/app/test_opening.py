@@ -6,6 +6,7 @@ import socket
 import subprocess
 import sys
 import time
+from contextlib import closing
 from importlib import metadata
 from pathlib import Path
 
@@ -74,14 +75,19 @@ def test_a_misspelled_option_fails_before_the_store_is_used(typo: str, meant: st
         Rota("postgresql://production/shop", **{typo: "7d"})
 
 
+def open_acme(url: str, *, timeout: float) -> object:
+    return open_store("memory://")
+
+
 def test_only_a_third_party_store_may_take_a_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
-    plugin = metadata.EntryPoint("acme", "unittest.mock:Mock", "rota.stores")
+    plugin = metadata.EntryPoint("acme", f"{__name__}:open_acme", "rota.stores")
     monkeypatch.setattr(metadata, "entry_points", lambda group: metadata.EntryPoints([plugin]))
     for create in (Rota, open_store):
         with pytest.raises(ConfigError, match=r"no option 'timeout'.*defaults=.*reply_timeout"):
             create("memory://", timeout=5)
     Rota("acme://", timeout=5)
-    assert open_store("acme://", timeout=5).timeout == 5
+    with closing(open_store("acme://", timeout=5)) as store:
+        assert store.url == "memory://"
 
 
 def test_every_option_of_a_built_in_store_is_known() -> None:

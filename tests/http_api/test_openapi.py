@@ -87,7 +87,8 @@ def test_the_schemas_agree_with_the_codec(app):
 
 
 def test_the_schema_of_a_job_has_the_keys_of_its_json_form(app):
-    assert document_of(app)["components"]["schemas"]["Job"]["required"] == list(app.send("other").to_dict())
+    schema, keys = document_of(app)["components"]["schemas"]["Job"], list(app.send("other").to_dict())
+    assert (list(schema["properties"]), schema["required"]) == (keys, [key for key in keys if key != "result"])
 
 
 def test_every_route_is_described_under_an_id_of_its_own(app):

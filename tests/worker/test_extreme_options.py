@@ -21,7 +21,7 @@ from support.stores import ready_url
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
 def test_a_worker_without_limits_runs_jobs(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
-    options = {"sqlite": {"patience": math.inf}, "postgres": {"connect_timeout": 10**30}, "redis": {"timeout": math.inf}}[kind]
+    options = {"sqlite": {"patience": math.inf}, "postgres": {"connect_timeout": 10**30}}.get(kind, {"reply_timeout": math.inf})
     with ready_url(kind, request, tmp_path) as url, Rota(url, keep_succeeded=math.inf, **options) as app:
         job = app.task(name="answer", timeout=math.inf, keep_result=True)(lambda: 42).enqueue()
         worker = Worker(app, concurrency=10**30, lease=math.inf, poll=math.inf, shutdown_timeout=math.inf)

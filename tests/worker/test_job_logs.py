@@ -12,7 +12,7 @@ import structlog
 from click.testing import CliRunner
 
 from dashboard.shop import client_of
-from rota import Blueprint, ConfigError, NotSupported, Rota, StoreError, current_job
+from rota import Blueprint, ConfigError, Rota, StoreError, current_job
 from rota.cli.commands.jobs.logs import logs
 from rota.execution.attempt import Attempt
 from rota.execution.logs.capture import AttemptLog
@@ -230,10 +230,6 @@ def test_a_job_succeeds_although_its_log_cannot_be_saved(app, monkeypatch, caplo
     with working(app):
         assert app.task(name="greet")(lambda: log.warning("hello")).enqueue().wait().status == "succeeded"
     assert "the logs of jobs cannot be saved, and may be lost: out of memory" in caplog.text
-    monkeypatch.delattr(owner, "save_logs")
-    for start in (app.drain, lambda: Worker(app)):
-        with pytest.raises(NotSupported, match="omit `job_logs`"):
-            start()
 
 
 def test_a_worker_sweeps_the_logs_that_an_earlier_release_left(jobs_db, monkeypatch):

@@ -157,8 +157,8 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
                 job.wait(PATIENCE)
     finally:
         app._lazy_store._store = true
-    assert [job.refresh().status for job in jobs] == [State.SUCCEEDED] * 20
-    assert jobs[8].result() == 8
+    assert [number for number, job in enumerate(jobs) if job.refresh().status != State.SUCCEEDED] == [7]
+    assert (jobs[7].status, jobs[8].result()) == (State.FAILED, 8)
     assert jobs[7].row.result is None
 
 

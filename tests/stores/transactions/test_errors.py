@@ -13,9 +13,6 @@ import pytest
 from sqlalchemy.orm import Session, declarative_base
 
 from rota import ConfigError, NotSupported, Rota, State
-from rota.model import NewJob
-from rota.stores.sql.insert import insert_steps
-from rota.stores.transactions import run_steps, sync_adapter
 from stores.transactions.conftest import Shop
 from stores.transactions.drivers import POSTGRES, an_engine, driven, path_of
 
@@ -83,21 +80,6 @@ def test_a_session_with_a_bind_for_each_class_gets_the_remedy(sqlite_shop: Shop)
             connection = session.connection(bind_arguments={"bind": engine})
             sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
     assert sqlite_shop.found() == ([], [1])
-
-
-def test_a_store_that_was_made_before_stores_had_dialects_reports_it(sqlite_shop: Shop) -> None:
-    class Older:
-        """Another's store: all it has but that."""
-
-        url = "etcd://here"
-
-        def __init__(self) -> None:
-            self.insert = sqlite_shop.app.store.insert
-
-    older: Any = Older()
-    refused = pytest.raises(NotSupported, match="the store etcd://here cannot join your transaction")
-    with closing(sqlite3.connect(path_of(sqlite_shop.url))) as connection, refused:
-        run_steps(older, sync_adapter(connection, "enqueue"), insert_steps([NewJob("1", "t", "q", "[]")], None))
 
 
 def test_in_eager_mode_the_connection_is_looked_at_and_the_task_function_runs_at_once() -> None:

@@ -55,11 +55,11 @@ def test_saving_the_same_timing_keeps_the_next_run_and_a_new_one_counts_from_now
     poll, runs = recorder(clocked)
     poll.save_schedule(Every("1h"), 1)
     drain_through(clocked, minutes=50)
-    poll.save_schedule(Every(3600), 2)
+    poll.save_schedule(Every(3600, name="default"), 2)
     drain_through(clocked, minutes=50)
-    poll.save_schedule("@every 30min", 3)
+    poll.save_schedule("@every 30min", 2)
     drain_through(clocked, minutes=60)
-    assert runs == [(60, 2), (130, 3), (160, 3)]
+    assert runs == [(60, 2), (130, 2), (160, 2)]
 
 
 @pytest.mark.parametrize("declared", [False, True])

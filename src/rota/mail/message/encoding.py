@@ -23,7 +23,7 @@ def text_header(name: str, value: str) -> str:
     """Render an unstructured header. Text that is not ASCII or cannot be folded is encoded.
 
     >>> text_header("Subject", "Grüße an alle")
-    'Subject: =?utf-8?q?Gr=C3=BC=C3=9Fe_an_alle?='
+    'Subject: =?utf-8?b?R3LDvMOfZSBhbiBhbGxl?='
     """
     if value.isascii() and "=?" not in value:
         folded = fold(f"{name}: {value}")
