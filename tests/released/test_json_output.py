@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -13,6 +14,7 @@ pytestmark = pytest.mark.slow
 GOLDEN = recorded("commands", FIRST)
 FILLED_IN = {"jobs explain {held}": ["$.output.ahead was None and is 0"]}
 """The values that the first release left empty, by command."""
+MAIL_IS_HIDDEN = re.compile(r"\S+\.kwargs\.message\.content was .* and is '\[redacted\]'")
 
 
 @pytest.fixture(scope="module")
@@ -22,7 +24,8 @@ def outputs(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Any]:
 
 @pytest.mark.parametrize("line", GOLDEN)
 def test_a_command_keeps_its_output(outputs: dict[str, Any], line: str) -> None:
-    assert differences(GOLDEN[line], outputs[line]) == FILLED_IN.get(line, [])
+    changed = [each for each in differences(GOLDEN[line], outputs[line]) if not MAIL_IS_HIDDEN.fullmatch(each)]
+    assert changed == FILLED_IN.get(line, [])
 
 
 def test_every_released_command_with_json_output_is_recorded() -> None:

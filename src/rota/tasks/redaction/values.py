@@ -73,14 +73,15 @@ class Redactor:
     hides = True
 
     def __init__(self, tasks: Mapping[str, DeclaredTask] | None = None, words: Iterable[str] = ()) -> None:
-        self._tasks = {} if tasks is None else tasks
-        self._words = [_letters(word) for word in (*SECRET_WORDS, *words)]
+        self._tasks = declared = {} if tasks is None else tasks
+        self._words = letters = [_letters(word) for word in (*SECRET_WORDS, *words)]
         self.has_own_words = len(self._words) > len(SECRET_WORDS)
         if not all(self._words):
             raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
-        self._secret_words = lru_cache(4096)(lambda key: [word for word in self._words if _has_word(key, word)])
-        self._parameters = lru_cache(1024)(lambda task: _positional_names(self._tasks[task].function))
-        self._defaults = lru_cache(1024)(lambda task: _text_defaults(self._tasks[task].function))
+        # These must not refer to `self`: a worker makes a redactor for each failure, and would leave it to the cycle collector.
+        self._secret_words = lru_cache(4096)(lambda key: [word for word in letters if _has_word(key, word)])
+        self._parameters = lru_cache(1024)(lambda task: _positional_names(declared[task].function))
+        self._defaults = lru_cache(1024)(lambda task: _text_defaults(declared[task].function))
 
     def payload(self, text: str) -> Any:
         """Decode stored JSON and redact it."""
