@@ -7,8 +7,10 @@ from __future__ import annotations
 
 import inspect
 import typing
+from collections import abc
 from collections.abc import Awaitable, Callable, Coroutine
 from inspect import Parameter
+from types import UnionType
 from typing import Annotated, Any, NamedTuple, get_args, get_origin
 
 import msgspec
@@ -112,6 +114,13 @@ def returns_concrete_class(function: Callable[..., Any], name: str) -> bool:
     except ArgumentsError:
         return False
     return isinstance(kind, type) and not inspect.isabstract(kind) and typing.Protocol not in kind.__bases__
+
+
+def returns_set(function: Callable[..., Any], name: str) -> bool:
+    """Return whether the return annotation is a set, or a union that has one."""
+    kind = _result_type(function, name)
+    members = typing.get_args(kind) if get_origin(kind) in (typing.Union, UnionType) else (kind,)
+    return any((get_origin(each) or each) in (set, frozenset, abc.Set, abc.MutableSet) for each in members)
 
 
 def _result_type(function: Callable[..., Any], name: str) -> Any:

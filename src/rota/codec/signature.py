@@ -32,6 +32,7 @@ from rota.codec.schema import (
     decorator_hint,
     result_converter,
     returns_concrete_class,
+    returns_set,
     schema_of,
     signature_of,
 )
@@ -65,7 +66,16 @@ class Signature:
     ((), {'order_id': 42, 'lang': 'de'})
     """
 
-    __slots__ = ("_field_checks", "_function", "_keep_result", "_name", "_result", "_result_impossible", "_schema")
+    __slots__ = (
+        "_field_checks",
+        "_function",
+        "_keep_result",
+        "_name",
+        "_result",
+        "_result_impossible",
+        "_returns_set",
+        "_schema",
+    )
 
     def __init__(self, function: Callable[..., Any], keep_result: bool = False) -> None:
         self._function = function
@@ -74,6 +84,7 @@ class Signature:
         self._schema: ArgumentSchema | None = None
         self._result: Converter | None = None
         self._result_impossible = False
+        self._returns_set: bool | None = None
         self._field_checks: dict[str, Callable[[bytes, str], None]] = {}
 
     def check(self) -> None:
@@ -217,6 +228,12 @@ class Signature:
     def returns_value(self) -> bool:
         """Return whether the function has a return annotation other than `None`."""
         return signature_of(self._function, self._name).return_annotation not in (Parameter.empty, None, "None", type(None))
+
+    def returns_set(self) -> bool:
+        """Return whether the return annotation is a set, or a union that has one."""
+        if self._returns_set is None:
+            self._returns_set = returns_set(self._function, self._name)
+        return self._returns_set
 
     def returns_none(self) -> bool:
         """Return whether the function is annotated to return `None`."""

@@ -56,6 +56,7 @@ class Enqueuer(Protocol):
     max_payload: int
     hooks: Hooks
     replays_always: bool
+    replays_strict_tasks: bool
     test_transactions: Observer | None
 
     @property

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
-from rota._utils.clock import SECOND, Duration, Micros
+from rota._utils.clock import SECOND, Duration, Micros, monotonic
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, SoftTimeout
 from rota.model.control import announce
 from rota.rules.options import check_timeout
+from rota.tasks.current_job import running_job
 
 if TYPE_CHECKING:
     from rota._utils import alarm
@@ -34,9 +35,17 @@ def check_soft_timeout(given: Duration, timeout: Micros | None, *, isolated: boo
 def with_soft_timeout(function: Callable[..., Any], span: Micros) -> Callable[..., Any]:
     """Return a function that calls this one, and raises `SoftTimeout` inside it after `span`."""
     seconds = span / SECOND
+    latest: tuple[object, float] = None, 0.0
+    """The claim that this process runs, and its deadline. A step's retry calls the function again with the same claim."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
-        with alarm.raising_after(seconds, lambda: announce(SoftTimeout(f"soft timeout after {seconds:g} s"))):
+        nonlocal latest
+        claim = None if (job := running_job()) is None else job._claimed
+        if claim is None or claim is not latest[0]:
+            latest = claim, monotonic() + seconds
+        with alarm.raising_after(
+            max(0, latest[1] - monotonic()), lambda: announce(SoftTimeout(f"soft timeout after {seconds:g} s"))
+        ):
             return function(*args, **kwargs)
 
     return call

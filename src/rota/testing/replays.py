@@ -13,8 +13,9 @@ from rota.errors import NotSupported
 def replay_after_each_step(app: Rota) -> Iterator[None]:
     """Within the block, run each job of the app again from its start whenever it has saved a step, as after a crash.
 
-    Every task counts as `strict_steps=True`, so a job that skips a saved step fails. A replay uses no attempt, and waits until
-    no other step is running and no `together` block or known transaction is open. It does not reach isolated processes.
+    `fresh_store` and the fixtures do so by themselves, unless a task has `strict_steps="off"`. In this block, every task is
+    strict. A replay uses no attempt, and waits until no other step is running and no `together` block or known transaction is
+    open. It does not reach isolated processes, or tasks that run at most once.
 
     >>> from rota import current_job
     >>> app = Rota("memory://")

@@ -54,12 +54,15 @@ class Resource(Generic[T]):
         find: Callable[[Resource[T]], T],
         per: Per = "process",
         queues: Sequence[str] | None = None,
+        rolls_back: bool = True,
     ) -> None:
         if per not in get_args(Per):
             raise ConfigError(f"per={brief(per)}: pass 'job', or 'process' for a value that all jobs of a process share")
         if per == "job" and queues is not None:
             raise ConfigError("a resource with per='job' opens only in the jobs that ask for it: omit queues")
         self.per = per
+        self.rolls_back = rolls_back
+        """Whether closing a per-job resource may undo writes, so that no step may begin while it is open."""
         self.queues = check_queues(queues)
         """The queues whose workers open the resource at start-up, or `None` if every worker does."""
         self.manager = _manager_factory(function)

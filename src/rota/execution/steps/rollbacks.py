@@ -1,0 +1,41 @@
+"""Keeps a step from being saved while its writes can still roll back."""
+
+from __future__ import annotations
+
+import sys
+
+from rota._utils.threads import run_to_end
+from rota.execution.steps.run import Run
+from rota.stores.transactions.adapter import Activity
+from rota.stores.transactions.inspection import activity_of
+
+
+def check_nothing_rolls_back(run: Run, step: str) -> None:
+    """Fail the job if a new step begins inside something that may roll back its writes after the step is saved."""
+    for resource in run.innermost_scope().open_resources():
+        if resource.rolls_back:
+            run.abandon(
+                f"the step {step!r} cannot begin while the per-job resource {resource.name} is open, which could roll back its "
+                "writes after it is saved: get the resource only inside steps, and put the work that shares it into one step. "
+                "If closing it undoes nothing, declare it with rolls_back=False"
+            )
+    task = run.attempt.task
+    if task.hooks.has_before and any(hook.rolls_back for hook in task.hooks.before_hooks(task.name)):
+        run.abandon(
+            f"the step {step!r} cannot begin in a context of wrap_jobs, which could roll back its writes after it is saved: "
+            "declare a transaction with @app.transaction, and for any other context pass wrap_jobs(…, rolls_back=False)"
+        )
+
+
+def check_flask_session(run: Run, step: str) -> None:
+    """Fail the job if a step has left writes in Flask-SQLAlchemy's session, which the application context discards."""
+    if "flask_sqlalchemy" not in sys.modules:
+        return
+    from flask import current_app, has_app_context
+
+    db = current_app.extensions.get("sqlalchemy") if has_app_context() else None
+    if db is None or not db.session.registry.has():
+        return
+    session = db.session()
+    if session.new or session.dirty or session.deleted or run_to_end(activity_of(session, blocking=True)) is Activity.WRITTEN:
+        run.abandon(f"the step {step!r} leaves changes in db.session, which the next run would lack: commit them in the step")
