@@ -4,7 +4,7 @@ import asyncio
 import logging
 import sqlite3
 import threading
-from contextlib import ExitStack, closing, contextmanager
+from contextlib import ExitStack, closing
 from datetime import timedelta
 from pathlib import Path
 from types import SimpleNamespace
@@ -19,7 +19,6 @@ from rota.app.rehearsal import _Thread
 from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.limits.changes import requeue_held
 from rota.execution.stacks import _awaiting
-from rota.execution.steps.inputs import _are_plain
 from rota.model import Activity, NewJob, State
 from rota.model.history import HistoryRange
 from rota.rules.history.rollup import PENDING
@@ -169,12 +168,6 @@ def test_an_eager_app_forgets_its_oldest_outcomes(monkeypatch):
     assert ran == [0, 1, 2, 3]
 
 
-def test_the_inputs_of_a_step_count_as_plain_only_within_the_bounds(monkeypatch):
-    monkeypatch.setattr("rota.execution.steps.inputs._MAX_VALUES", 4)
-    monkeypatch.setattr("rota.execution.steps.inputs._MAX_DEPTH", 3)
-    assert [_are_plain([value]) for value in ([1, [2, 3]], [1, [2, 3, 4]], [[[1]]])] == [True, False, False]
-
-
 def test_the_warning_of_a_shorter_retention_counts_the_tasks_that_it_does_not_name(monkeypatch, caplog):
     monkeypatch.setattr("rota.tasks.declaration.stored._MAX_LOGGED_TASKS", 2)
     _log_shortened(*({task: {State.FAILED: seconds * SECOND} for task in "abcde"} for seconds in (60, 30)))
@@ -284,26 +277,6 @@ def test_a_flush_of_the_history_is_due_early_when_many_attempts_are_buffered(mem
     memory.task(name="greet")(lambda: None).enqueue_many([()] * 2)
     memory.drain()
     assert (due, memory.history().total.succeeded) == ([False, True], 2)
-
-
-def test_the_warning_of_a_rolled_back_context_names_the_first_steps(memory, monkeypatch):
-    monkeypatch.setattr("rota.execution.steps.legacy_resources._MAX_NAMES", 2)
-
-    @memory.wrap_jobs
-    @contextmanager
-    def transaction():
-        yield
-
-    @memory.task(max_attempts=2, retry="1h")
-    def order() -> None:
-        for name in "abc":
-            current_job().step(name, int)
-        raise ValueError
-
-    job = order.enqueue()
-    memory.drain()
-    [warning] = marks_of(memory.store, job.refresh().row).warnings
-    assert "these steps were saved: 'a', 'b', …. If" in warning
 
 
 def test_notebooks_whose_long_names_start_alike_get_different_short_names():

@@ -12,6 +12,7 @@ import attrs
 import msgspec
 import pydantic
 import pytest
+from pydantic import Field
 
 from rota.codec.previews import Cut, cut
 from rota.codec.steps.arguments import StepArguments, split_digest, with_digest
@@ -153,3 +154,19 @@ def test_a_preview_that_ends_in_the_digest_has_the_whole_value():
 
 def test_a_value_of_0_2_0_keeps_its_digest():
     assert split_digest("[1]\n" + " " * 21 + "\t \t") == ("[1]", 5)
+
+
+@pytest.mark.parametrize(
+    "define",
+    [
+        lambda fields: make_dataclass("Order", [(name, kind, field(default_factory=kind)) for name, kind in fields]),
+        lambda fields: msgspec.defstruct("Order", [(name, kind, kind()) for name, kind in fields]),
+        lambda fields: attrs.make_class("Order", {name: attrs.field(factory=kind) for name, kind in fields}),
+        lambda fields: pydantic.create_model("Order", **{name: (kind, Field(default_factory=kind)) for name, kind in fields}),
+    ],
+)
+def test_a_deploy_may_add_fields_that_are_empty_by_default(define):
+    old, new = define([("ids", list), ("notes", list)]), define([("tags", set), ("ids", list), ("notes", list), ("more", dict)])
+    saved = digest(old(ids=[1]))
+    orders = new(ids=[1]), new(ids=[1], tags={"gift"}), new(ids=[])
+    assert [StepArguments(print, [each], {}).match(saved) for each in orders] == [True, False, False]

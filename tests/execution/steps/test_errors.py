@@ -268,7 +268,7 @@ def test_an_error_that_a_step_makes_of_an_inner_suspension_does_not_reach_the_ta
             raise ValueError from error
         return "slept"
 
-    @clocked.task(keep_result=True)
+    @clocked.task(keep_result=True, strict_steps="off")
     def task() -> str:
         try:
             return current_job().step("outer", wrapping)

@@ -371,7 +371,7 @@ def test_a_swallowed_suspension_still_suspends(memory, shop, how):
             if how == "raise":
                 raise Abandon("not now") from None
 
-    @memory.task
+    @memory.task(strict_steps="off")
     def order() -> None:
         current_job().step("outer", swallow) if how == "inside a step" else swallow()
         if how == "step":
@@ -483,7 +483,7 @@ def test_attempts_count_from_the_last_new_step(app):
 
 
 def test_a_job_whose_step_names_never_repeat_runs_out_of_attempts(memory):
-    @memory.task(retry=0, max_attempts=3)
+    @memory.task(retry=0, max_attempts=3, strict_steps="off")
     def restless() -> None:
         current_job().step(str(uuid.uuid4()), int)
         raise ConnectionError
@@ -564,7 +564,7 @@ def test_a_gather_returns_only_the_results_of_its_calls(memory, caplog, case):
     first, later, expected = CALLS[case]
     echo = memory.task(name="echo", keep_result=True)(lambda value, at=None: value)
 
-    @memory.task(keep_result=True)
+    @memory.task(keep_result=True, strict_steps="off" if "time" in case else False)
     def collect() -> list:
         calls = later if current_job().excused else first
         results = current_job().gather("all", echo, (each if isinstance(each, tuple) else (each,) for each in calls))

@@ -1,4 +1,4 @@
-"""A saved step keeps what it wrote in the transaction of a per-job resource or of a `wrap_jobs` context."""
+"""No step is saved while a per-job resource or a `wrap_jobs` context could still roll back its writes."""
 
 from __future__ import annotations
 
@@ -9,8 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from datetime import UTC, datetime, timedelta
-from functools import partial
-from types import SimpleNamespace
 
 import asyncpg
 import psycopg
@@ -124,147 +122,26 @@ def test_a_step_whose_commit_fails_is_not_saved(apart):
     assert "NOT NULL" in apart.job.reason
 
 
-@each_way
-@pytest.mark.parametrize("reach", ["get", "argument", "closure", "partial", "row"])
-@pytest.mark.slow(unless="closure-error|(partial|row)-wait")
-@pytest.mark.full(unless="sqlite|get")
-def test_a_step_that_uses_the_jobs_session_is_saved_in_its_transaction(shop, how, reach):
-    with shop.sessions.begin() as session:
-        session.add(Event(id=100, name="new"))
+@pytest.mark.parametrize("rolls_back", [True, False])
+def test_no_step_begins_while_a_resource_is_open_that_may_roll_back(apart, rolls_back):
+    scratch = apart.app.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back)
+    status, rows, _ = apart.run(lambda: scratch.get() or current_job().step("reserve", apart.write, "reserved"))
+    assert (status, rows) == (("failed", []) if rolls_back else ("succeeded", ["reserved"]))
+    assert not rolls_back or "put the work that shares it into one step" in apart.job.reason
 
+
+def test_a_rehearsal_reports_a_step_that_would_be_refused(apart):
+    @apart.app.task
     def order() -> None:
-        job, session = current_job(), shop.db.get()
-        row = session.get(Event, 100)
-        rename = text("update events set name = 'paid'")
-        calls = {
-            "get": (lambda: shop.db.get().execute(rename) and None,),
-            "argument": (lambda own: own.execute(rename) and None, session),
-            "closure": (lambda: session.execute(rename) and None,),
-            "partial": (partial(lambda own: own.execute(rename) and None, session),),
-            "row": (lambda row: setattr(row, "name", "paid"), row),
-        }
-        job.step("pay", *calls[reach])
-        interrupt(how)
-
-    assert shop.run(order, strict_steps=True) == ("succeeded", ["paid"], [])
-
-
-@each_way
-def test_so_is_an_async_one(shop, how):
-    async def order() -> None:
-        job = current_job()
-        await shop.adb.aget()
-        await job.astep("reserve", shop.awrite, "reserved")
-        await job.asleep("pause", "1d") if how == "wait" else fail_once()
-        await shop.awrite("shipped")
-
-    assert shop.run(order) == ("succeeded", ["reserved", "shipped"], [])
-
-
-def test_a_later_step_is_rolled_back_too_so_that_the_order_holds_and_gets_a_warning(shop):
-    def order() -> None:
-        job = current_job()
-        job.step_within(shop.db.get(), "reserve", shop.write, "reserved")
-        job.step("charge", lambda: None)
-        fail_once()
-
-    status, rows, [warning] = shop.run(order, strict_steps=True)
-    assert (status, rows) == ("succeeded", ["reserved"])
-    assert "the step 'charge' had to be saved in the open transaction" in warning
-
-
-def test_a_wait_is_not_saved_before_the_steps_that_precede_it_have_committed(shop):
-    def order() -> None:
-        job, session = current_job(), shop.db.get()
-        job.step("reserve", shop.write, "reserved")
-        if job.attempt == 1 and len(shop.calls) == 1:
-            session.add(Event(name=None))  # the commit fails
-        interrupt("wait")
-
-    assert shop.run(order, strict_steps=True) == ("succeeded", ["reserved"], [])
-
-
-def test_a_step_beside_a_session_that_has_only_read_is_saved_at_once(shop):
-    charged = []
-
-    def order() -> None:
-        shop.db.get().get(Event, 1)
-        current_job().step("charge", charged.append, 1)
-        current_job().step("count", lambda: len(shop.db.get().scalars(select(Event)).all()))
-        fail_once()
-
-    assert (shop.run(order), charged) == (("succeeded", [], []), [1])
-
-
-def test_a_step_that_does_not_use_the_session_is_not_repeated_for_its_rollback(shop):
-    charged = []
-
-    def order() -> None:
-        shop.write("order")
-        current_job().step("charge", charged.append, 1)
-        fail_once()
-
-    assert (shop.run(order)[:2], charged) == (("succeeded", ["order"]), [1])
-
-
-@pytest.mark.parametrize("can_commit", [False, True])
-def test_a_value_of_another_library_gets_a_warning_if_it_can_commit(apart, can_commit):
-    @apart.app.resource(per="job")
-    def unit():
-        yield SimpleNamespace(**{"commit": print} if can_commit else {})
-
-    assert len(apart.run(lambda: current_job().step("use", lambda own: None, unit.get()))[2]) == can_commit
-
-
-@pytest.mark.slow
-def test_a_session_that_never_commits_cannot_keep_a_job_from_waiting_for_ever(shop_db):
-    with Rota(url := f"sqlite:///{shop_db}") as app:
-        shop = Shop(app, url)
-        shop.db = app.resource(lambda: shop.sessions(), per="job")
-
-        def order() -> None:
-            shop.db.get()
-            current_job().step("reserve", shop.write, "reserved")
-            interrupt("wait")
-
-        assert shop.run(order)[:2] == ("failed", [])
-        assert "closed without a commit" in shop.job.reason
-
-
-def test_with_the_store_elsewhere_the_job_gets_a_warning_before_the_harm(apart, caplog):
-    def order() -> None:
+        current_job().receive("paid")
         apart.db.get()
         current_job().step("reserve", apart.write, "reserved")
-        current_job().step("pack", apart.write, "packed")
-        interrupt("wait")
 
-    status, rows, [warning] = apart.run(order)
-    assert (status, rows) == ("succeeded", ["packed", "reserved"])
-    assert "the step 'reserve'" in warning
-    assert "step_within" in warning
-    assert warning in caplog.text
-
-
-def test_a_step_that_commits_by_itself_gets_none(apart):
-    db = apart.app.resource(lambda: apart.sessions(), per="job")
-
-    def reserve(session) -> None:
-        session.add(Event(name="reserved"))
-        session.commit()
-
-    assert apart.run(lambda: current_job().step("reserve", reserve, db.get()) or fail_once()) == ("succeeded", ["reserved"], [])
-
-
-@pytest.mark.parametrize("fails", [False, True])
-@pytest.mark.slow(unless="True")
-def test_a_step_that_may_have_written_unseen_gets_one_at_the_rollback(apart, fails):
-    def order() -> None:
-        apart.db.get().add(row := Event(name="new"))
-        current_job().step("pay", lambda row: setattr(row, "name", "paid"), row)
-        if fails:
-            fail_once()
-
-    assert ["these steps were saved: 'pay'" in each for each in apart.run(order)[2]] == [True] * fails
+    job = order.enqueue()
+    apart.app.drain()
+    job.signal("paid")
+    [rehearsed] = rehearse(apart.app)
+    assert (rehearsed.verdict, "cannot begin while the per-job resource" in rehearsed.reason) == ("fails", True)
 
 
 def test_a_commit_that_fails_at_a_wait_fails_the_attempt(apart):
@@ -279,12 +156,6 @@ def test_continuing_as_new_commits(apart):
             current_job().continue_as_new(left - 1)
 
     assert apart.run(count) == ("succeeded", ["0", "1"], [])
-
-
-def test_a_write_outside_steps_before_a_wait_gets_a_warning(apart):
-    status, _, [warning] = apart.run(lambda: apart.write("twice") or interrupt("wait"))
-    assert status == "succeeded"
-    assert "has writes of no finished step" in warning
 
 
 @pytest.mark.parametrize("in_step", [False, True])
@@ -410,40 +281,42 @@ def wrapped(apart, tmp_path):
     return apart
 
 
-def test_a_wait_after_a_step_commits_the_context(wrapped, caplog):
-    def order() -> None:
-        current_job().step("reserve", wrapped.write, "reserved")
-        current_job().step("pack", wrapped.write, "packed")
-        interrupt("wait")
-
-    assert wrapped.run(order) == ("succeeded", ["packed", "reserved"], [])
-    assert caplog.text.count("@app.transaction") == 1  # a crash would still lose them
+def test_no_step_begins_in_a_context_that_may_roll_back(wrapped):
+    assert wrapped.run(lambda: current_job().step("reserve", wrapped.write, "reserved"))[:2] == ("failed", [])
+    assert "rolls_back=False" in wrapped.job.reason
 
 
-def test_a_wait_without_a_new_step_rolls_back_what_the_next_run_repeats(wrapped):
+@pytest.mark.slow
+@pytest.mark.parametrize(("ending", "rows"), [("commit", ["new"]), ("flush", []), (None, [])])
+def test_a_step_must_commit_the_session_of_flask_sqlalchemy(apart, ending, rows):
+    web = Flask("shop")
+    web.config["SQLALCHEMY_DATABASE_URI"] = apart.engine.url
+    db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"poolclass": NullPool})
+    apart.app.wrap_jobs(web.app_context, rolls_back=False)
+
+    def write() -> None:
+        db.session.add(Event(name="new"))
+        if ending:
+            getattr(db.session, ending)()
+
+    assert apart.run(lambda: current_job().step("write", write))[:2] == ("succeeded" if rows else "failed", rows)
+
+
+def test_a_wait_rolls_back_what_the_next_run_repeats(wrapped):
     assert wrapped.run(lambda: wrapped.write("once") or interrupt("wait")) == ("succeeded", ["once"], [])
-
-
-def test_an_error_after_a_step_in_a_context_gets_a_warning(wrapped):
-    _, _, [warning] = wrapped.run(lambda: current_job().step("reserve", wrapped.write, "reserved") or fail_once())
-    assert "a context of wrap_jobs closed with an error after these steps were saved: 'reserve'" in warning
 
 
 def test_a_context_that_fails_at_a_wait_fails_the_attempt(apart):
     @contextmanager
     def transaction():
-        yield
-        raise OSError("cannot commit")
+        try:
+            yield
+        finally:
+            raise OSError("cannot close")
 
     apart.app.wrap_jobs(transaction)
-    status, _, warnings = apart.run(lambda: current_job().step("s", lambda: None) or interrupt("wait"), max_attempts=1)
-    assert (status, apart.job.reason, apart.job.attempt, len(warnings)) == ("failed", "cannot commit", 1, 1)
-
-
-def test_the_application_context_of_flask_is_no_transaction(apart, caplog):
-    apart.app.wrap_jobs(Flask("shop").app_context)
-    assert apart.run(lambda: current_job().step("s", lambda: None) or fail_once()) == ("succeeded", [], [])
-    assert "step_within" not in caplog.text
+    status, _, _ = apart.run(lambda: interrupt("wait"), max_attempts=1)
+    assert (status, apart.job.reason, apart.job.attempt) == ("failed", "cannot close", 1)
 
 
 def _flaky(shop, failures):
@@ -458,24 +331,16 @@ def _flaky(shop, failures):
     return write
 
 
-@pytest.mark.parametrize("opened", ["by the step", "before", "within"])
 @pytest.mark.parametrize(("failures", "status", "rows"), [(2, "succeeded", ["pay", "ship"]), (3, "failed", [])])
-@pytest.mark.slow(unless="2.*before|3.*within")
-@pytest.mark.full(unless="sqlite|2.*before|3.*within")
-def test_a_failed_attempt_of_a_step_leaves_no_writes(shop, opened, failures, status, rows):
+def test_a_failed_attempt_of_a_step_leaves_no_writes(shop, failures, status, rows):
     def flow():
-        job = current_job()
-        session = None if opened == "by the step" else shop.db.get()
-        retrying = job.using(max_attempts=3, retry=[0, 60])
-        step = partial(retrying.step_within, session) if opened == "within" else retrying.step
-        step("ship", _flaky(shop, failures))
-        job.step("pay", shop.write, "pay")
+        current_job().using(max_attempts=3, retry=[0, 60]).step("ship", _flaky(shop, failures))
+        current_job().step("pay", shop.write, "pay")
 
     assert (*shop.run(flow, max_attempts=1), shop.calls.count("ship")) == (status, rows, [], 3)
 
 
-@pytest.mark.parametrize("is_open", [False, True])
-def test_a_failed_attempt_of_an_async_step_leaves_no_writes(shop, is_open):
+def test_a_failed_attempt_of_an_async_step_leaves_no_writes(shop):
     async def ship() -> None:
         await shop.awrite("ship")
         await (await shop.adb.aget()).flush()
@@ -483,8 +348,6 @@ def test_a_failed_attempt_of_an_async_step_leaves_no_writes(shop, is_open):
             raise TimeoutError
 
     async def flow():
-        if is_open:
-            await shop.adb.aget()
         await current_job().using(retry=60, timeout=PATIENCE).astep("ship", ship)
 
     assert shop.run(flow, max_attempts=1) == ("succeeded", ["ship"], [])
