@@ -10,21 +10,22 @@ from rota.stores.transactions.adapter import Activity
 from rota.stores.transactions.inspection import activity_of
 
 
-def check_nothing_rolls_back(run: Run, step: str) -> None:
-    """Fail the job if a new step begins inside something that may roll back its writes after the step is saved."""
+def rollback_refusal(run: Run, step: str) -> str | None:
+    """Return why a step may not begin here, if something may roll back its writes after it is saved."""
     for resource in run.innermost_scope().open_resources():
         if resource.rolls_back:
-            run.abandon(
+            return (
                 f"the step {step!r} cannot begin while the per-job resource {resource.name} is open, which could roll back its "
                 "writes after it is saved: get the resource only inside steps, and put the work that shares it into one step. "
                 "If closing it undoes nothing, declare it with rolls_back=False"
             )
     task = run.attempt.task
     if task.hooks.has_before and any(hook.rolls_back for hook in task.hooks.before_hooks(task.name)):
-        run.abandon(
+        return (
             f"the step {step!r} cannot begin in a context of wrap_jobs, which could roll back its writes after it is saved: "
             "declare a transaction with @app.transaction, and for any other context pass wrap_jobs(…, rolls_back=False)"
         )
+    return None
 
 
 def check_flask_session(run: Run, step: str) -> None:
@@ -37,5 +38,8 @@ def check_flask_session(run: Run, step: str) -> None:
     if db is None or not db.session.registry.has():
         return
     session = db.session()
-    if session.new or session.dirty or session.deleted or run_to_end(activity_of(session, blocking=True)) is Activity.WRITTEN:
+    activity = run_to_end(activity_of(session, blocking=True))
+    # Python's SQLite driver opens a transaction only for a write.
+    has_written = activity is Activity.WRITTEN or (activity is Activity.OPEN and session.get_bind().name == "sqlite")
+    if has_written or session.new or session.dirty or session.deleted:
         run.abandon(f"the step {step!r} leaves changes in db.session, which the next run would lack: commit them in the step")
