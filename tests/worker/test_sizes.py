@@ -128,7 +128,7 @@ def test_steps_of_more_functions_than_are_cached_keep_their_types(memory, monkey
         step.__annotations__["return"] = type(value)
         return step
 
-    given = [b"a", timedelta(1), {1}, "b"]
+    given = [b"a", timedelta(1), (1,), "b"]
 
     @memory.task(retry="0s")
     def workflow() -> None:

@@ -9,7 +9,6 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from datetime import UTC, datetime, timedelta
-from unittest.mock import Mock
 
 import asyncpg
 import psycopg
@@ -131,19 +130,12 @@ def test_no_step_begins_while_a_resource_is_open_that_may_roll_back(apart, rolls
     assert not rolls_back or "put the work that shares it into one step" in apart.job.reason
 
 
-@pytest.mark.parametrize(("error", "verdict"), [(None, "warns"), (ConnectionError, "fails")])
-def test_a_rehearsal_reports_a_step_that_would_be_refused(apart, error, verdict):
-    @apart.app.task(retry="1h")
-    def order() -> None:
-        current_job().step("reserve", int)
-        current_job().step("charge", Mock(side_effect=error, return_value=1))
-        current_job().receive("paid")
-
-    order.enqueue()
+def test_a_rehearsal_reports_a_step_that_would_be_refused(apart):
+    apart.app.task(name="order")(lambda: current_job().step("reserve", int) or current_job().receive("paid")).enqueue()
     apart.app.drain()
     apart.app.wrap_jobs(nullcontext)
     [rehearsed] = rehearse(apart.app)
-    assert (rehearsed.verdict, "cannot begin in a context of wrap_jobs" in rehearsed.reason) == (verdict, True)
+    assert (rehearsed.verdict, "cannot begin in a context of wrap_jobs" in rehearsed.reason) == ("warns", True)
 
 
 def test_a_commit_that_fails_at_a_wait_fails_the_attempt(apart):

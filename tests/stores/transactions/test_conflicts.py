@@ -119,7 +119,7 @@ def test_each_step_has_its_own_repeats_with_new_arguments(work: Work) -> None:
 
 
 @PSYCOPG
-def test_a_closure_over_constants_is_repeated_without_the_code_around_it(work: Work) -> None:
+def test_the_task_runs_again_for_a_conflict_in_its_step(work: Work) -> None:
     statements, mails = [DEADLOCK, "select"], []
 
     @work.app.task(retry=3600)
@@ -129,7 +129,20 @@ def test_a_closure_over_constants_is_repeated_without_the_code_around_it(work: W
 
     order.enqueue(1)
     work.app.drain()
-    assert (mails, rows(work.shop)) == ([1], [1])
+    assert (mails, rows(work.shop)) == ([1, 1], [1])
+
+
+@PSYCOPG
+def test_a_conflict_in_an_inner_step_fails_the_job_before_the_outer_step_repeats(work: Work) -> None:
+    charges = []
+
+    def pay() -> None:
+        charges.append(1)
+        current_job().step("book", lambda: work.db.get().execute(DEADLOCK).rowcount)
+
+    job = work.app.task(name="order", retry="0s")(lambda: current_job().step("pay", pay)).enqueue()
+    work.app.drain()
+    assert (job.refresh().status, charges, "would repeat the step 'pay'" in job.reason) == ("failed", [1], True)
 
 
 @PSYCOPG

@@ -57,7 +57,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
 def test_a_caught_error_and_a_repeated_transaction(shop, on):
     calls = []
 
-    @shop.app.task(name="pay", retry="0s")
+    @shop.app.task(name="pay", retry="0s", strict_steps="off")
     def pay() -> None:
         async def use(own):
             async def ship():

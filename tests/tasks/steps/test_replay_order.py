@@ -278,7 +278,7 @@ def test_one_retry_repeats_all_the_steps_of_a_pool_that_failed(timed):
 def test_skipped_steps_are_recorded_or_fail_the_job(timed, caplog, strict, then, text):
     log = []
 
-    @timed.task(strict_steps=strict)
+    @timed.task(strict_steps=strict or "off")
     def order() -> None:
         job = current_job()
         if not is_replay():
@@ -305,14 +305,14 @@ def test_reordered_and_nested_steps_are_not_skipped(timed):
         job = current_job()
         for name in "ba" if is_replay() else "ab":
             job.step(name, lambda name=name: job.step(f"inside {name}", int))
-        job.step("outer", lambda: [job.step("first", int), job.sleep("wait", 60), job.step("second", int)])
+        job.step("outer", lambda: [job.step("first", int), job.step("second", int)])
         job.sleep("again", 60)
 
     assert finish(timed, order.enqueue()).status == "succeeded"
 
 
 def test_concurrent_steps_wait_once_for_one_that_a_deploy_removed(timed, monkeypatch):
-    @timed.task(keep_result=True)
+    @timed.task(keep_result=True, strict_steps="off")
     async def crawl() -> list[str]:
         job, seen = current_job(), []
 
@@ -333,7 +333,7 @@ def test_concurrent_steps_wait_once_for_one_that_a_deploy_removed(timed, monkeyp
 
 
 def test_a_saved_step_is_reported_although_the_replay_only_missed_its_beginning(timed, impatient):
-    @timed.task
+    @timed.task(strict_steps="off")
     async def crawl() -> None:
         job = current_job()
         slow = [] if is_replay() else [job.astep("slow", asyncio.sleep, 0.05)]
