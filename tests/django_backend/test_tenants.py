@@ -134,6 +134,7 @@ async def view():
     assert await (await job.await_()).aresult() == "done"
     stop.set()
     assert await busy
+    assert (await app.named("other").aenqueue()).status == "queued"
 
 with schema_context("acme"):
     async_to_sync(view)()

@@ -195,7 +195,7 @@ def secrets_of(app, job, **changes):
     return JobSecrets(Redactor(app.tasks), row_of(app, job, **changes))
 
 
-@pytest.mark.parametrize("token", ["", " ", "e", None])
+@pytest.mark.parametrize("token", ["", " ", "e", "7", None])
 def test_a_short_or_empty_secret_leaves_the_rest_visible(memory, token):
     job = memory.named("call").using(key="order-7", sequence="orders").enqueue(user="e", token=token)
     shown = secrets_of(memory, job, reason="the server refused it", result='"e"').job()

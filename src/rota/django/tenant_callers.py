@@ -35,7 +35,8 @@ def _refuse() -> None:
         raise ConfigError(
             f"this call is made in the tenant {schema!r}, but Rota does not keep tenants apart yet: call "
             "rota.django.tenants.instrument() in a tasks module, and run migrate, which lists the older jobs, keys and "
-            'schedules that have no tenant. Make a call for the public schema inside schema_context("public")'
+            'schedules that have no tenant. Make a call for the public schema inside schema_context("public"), '
+            "which async code must enter inside sync_to_async"
         )
 
 

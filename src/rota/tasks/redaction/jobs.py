@@ -14,7 +14,7 @@ from rota.model import AttemptRow, Claimed, Failure, JobRow, NewJob
 from rota.model.legacy_causes import cancelled_by
 from rota.rules.search import Hidden
 from rota.stores.previews import previews, whole_call
-from rota.tasks.redaction.texts import hidden_in, masked, occurring, spellings_of
+from rota.tasks.redaction.texts import SHORT, hidden_in, masked, occurring, spellings_of
 from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
 
 if TYPE_CHECKING:
@@ -108,7 +108,8 @@ class JobSecrets:
             return key
         bare = key.strip('"').casefold()  # a limit's key is JSON
         is_part = len(bare) >= _DISTINCTIVE and any(bare in each.casefold() for each in self.spellings)
-        return REDACTED if is_part or self.text(key) != key else key
+        secrets = {each for each in self.spellings if len(each) >= SHORT}  # `session_id="1"` must not hide `order-1`
+        return REDACTED if is_part or masked([key], occurring(secrets, [key])) != [key] else key
 
     def limit_key(self, limit: str, key: str) -> str:
         """Without the task's code, unnamed arguments are not known as secrets, so the limit's name counts too."""

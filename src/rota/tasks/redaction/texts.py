@@ -15,8 +15,8 @@ from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
 from rota.tasks.redaction.values import REDACTED
 
-_SHORT = 4
-"""A shorter secret is hidden only as a whole word."""
+SHORT = 4
+"""A shorter secret is hidden only as a whole word, and not in keys."""
 _MAX_SECRETS = 5_000
 """With more spellings of secrets than this, searching for them would take too long, and the whole text is hidden."""
 _CUT = re.compile(rf"{CUT}(?:\Z| \([\d,]+ characters cut\))")
@@ -42,7 +42,7 @@ def spellings_of(secrets: Iterable[str]) -> set[str]:
 def occurring(secrets: set[str], texts: list[str]) -> set[str]:
     """Return the secrets that are in these texts, or may begin in one that was cut."""
     whole, cut = "\n".join(texts), "\n".join(filter(_CUT.search, texts))
-    return {each for each in secrets if each in whole or each[:_SHORT] in cut}
+    return {each for each in secrets if each in whole or each[:SHORT] in cut}
 
 
 def masked(texts: list[str], secrets: set[str]) -> list[str]:
@@ -50,11 +50,11 @@ def masked(texts: list[str], secrets: set[str]) -> list[str]:
     if len(secrets) > _MAX_SECRETS:
         return [str(REDACTED)] * len(texts)
     whole = "\n".join(texts)
-    present = sorted((each for each in secrets if each[:_SHORT] in whole), key=len, reverse=True)
+    present = sorted((each for each in secrets if each[:SHORT] in whole), key=len, reverse=True)
     if not present:
         return texts
     pattern = re.compile(
-        "|".join(re.escape(each) if len(each) >= _SHORT else rf"(?<!\w){re.escape(each)}(?!\w)" for each in present)
+        "|".join(re.escape(each) if len(each) >= SHORT else rf"(?<!\w){re.escape(each)}(?!\w)" for each in present)
     )
     return [pattern.sub(str(REDACTED), _without_cut_secrets(text, present)) for text in texts]
 
@@ -83,7 +83,7 @@ def _spellings(secret: str) -> set[str]:
     forms |= {quote(raw), quote(raw, safe=""), quote_plus(raw)}
     with suppress(ValueError):
         data = base64.b64decode(secret, validate=True)
-        if len(data) >= _SHORT:
+        if len(data) >= SHORT:
             forms |= {repr(data)[2:-1], data.decode(errors="replace")}
     return {escape(form[:LINE_BYTES]) for form in forms if form.strip()}
 
@@ -95,7 +95,7 @@ def _without_cut_secrets(text: str, secrets: list[str]) -> str:
         starts = [
             found.start()
             for each in secrets
-            for found in re.finditer(f"(?={re.escape(each[:_SHORT])})", kept)
+            for found in re.finditer(f"(?={re.escape(each[:SHORT])})", kept)
             if each.startswith(kept[found.start() :])
         ]
         if starts:
