@@ -293,7 +293,12 @@ def test_a_step_must_commit_the_session_of_flask_sqlalchemy(apart, ending, rows)
         if ending:
             getattr(db.session, ending)()
 
-    assert apart.run(lambda: current_job().step("write", write))[:2] == ("succeeded" if rows else "failed", rows)
+    expected = "succeeded" if rows else "failed", rows
+    assert apart.run(lambda: current_job().step("write", write))[:2] == expected
+    charges = []
+    job = apart.app.task(name="late")(lambda: write() or current_job().step("charge", charges.append, 1)).enqueue()
+    apart.app.drain()
+    assert (job.refresh().status, len(charges)) == (expected[0], len(rows))
 
 
 def test_a_wait_rolls_back_what_the_next_run_repeats(wrapped):

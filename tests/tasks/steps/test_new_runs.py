@@ -113,6 +113,23 @@ def test_a_task_that_runs_at_most_once_has_no_retries_of_steps(memory, options, 
     assert (finish(task).status, len(calls)) == (status, status == "succeeded")
 
 
+@pytest.mark.all_stores
+def test_a_step_that_was_rolled_back_runs_again_before_the_saved_steps_after_it(app):
+    receipt, failures = app.task(name="receipt")(lambda: None), []
+
+    @app.task(retry="0s")
+    def order() -> None:
+        job = current_job()
+        with app.together():
+            job.step("send", lambda: receipt.enqueue() and None)
+            job.step("id", uuid.uuid4)
+            if not failures:
+                failures.append(1)
+                raise ConnectionError
+
+    assert (finish(order).status, len(app.jobs(task="receipt"))) == ("succeeded", 1)
+
+
 def test_a_step_that_returns_a_set_is_refused_before_its_call(memory):
     def members() -> set[str] | None:
         raise AssertionError

@@ -7,7 +7,7 @@ import sys
 from rota._utils.threads import run_to_end
 from rota.execution.steps.run import Run
 from rota.stores.transactions.adapter import Activity
-from rota.stores.transactions.inspection import activity_of
+from rota.stores.transactions.inspection import Aborted, activity_of
 
 
 def rollback_refusal(run: Run, step: str) -> str | None:
@@ -28,18 +28,32 @@ def rollback_refusal(run: Run, step: str) -> str | None:
     return None
 
 
-def check_flask_session(run: Run, step: str) -> None:
-    """Fail the job if a step has left writes in Flask-SQLAlchemy's session, which the application context discards."""
-    if "flask_sqlalchemy" not in sys.modules:
+def check_flask_session(run: Run, step: str, *, has_run: bool) -> None:
+    """Fail the job if Flask-SQLAlchemy's session, which the application context discards, has writes around a step."""
+    if "flask_sqlalchemy" not in sys.modules or not _flask_session_has_writes():
         return
+    if has_run:
+        run.abandon(
+            f"the step {step!r} leaves changes or row locks in db.session, which the next run would lack: commit in the step"
+        )
+    run.abandon(f"the step {step!r} cannot begin while db.session has changes or row locks: commit or roll back before it")
+
+
+def _flask_session_has_writes() -> bool:
     from flask import current_app, has_app_context
 
     db = current_app.extensions.get("sqlalchemy") if has_app_context() else None
     if db is None or not db.session.registry.has():
-        return
+        return False
     session = db.session()
-    activity = run_to_end(activity_of(session, blocking=True))
+    if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
+        return True
+    if not (session.in_transaction() and session.is_active):
+        return False
+    connection = session.connection()
+    try:
+        activity = run_to_end(activity_of(connection, blocking=True))
+    except Aborted:  # the session's next use raises
+        return False
     # Python's SQLite driver opens a transaction only for a write.
-    has_written = activity is Activity.WRITTEN or (activity is Activity.OPEN and session.get_bind().name == "sqlite")
-    if has_written or session.new or session.dirty or session.deleted:
-        run.abandon(f"the step {step!r} leaves changes in db.session, which the next run would lack: commit them in the step")
+    return activity is Activity.WRITTEN or (activity is Activity.OPEN and connection.dialect.name == "sqlite")

@@ -45,7 +45,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """Facts that a step's value has no room for, stored under the tag `SEEN`.
 
     Under a step's name, a mark is the place at which one of its tries ended. Without a name, it describes the run. A job whose
-    steps are all called by the task function itself, and not inside each other, has marks only after a conflict.
+    steps are all called by the task function itself, and not inside each other, has marks only after a conflict or a block.
     """
 
     tries: int = 0
@@ -75,6 +75,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """By the stored name of the wait. The latest counts."""
     conflicts: dict[str, int] = {}
     """By step, how many of its calls in a row have ended in a transaction conflict."""
+    postponed: list[str] = []
+    """The steps that are saved only with the task's block or transaction. After a rollback, they run before saved steps."""
 
 
 class StoredError(NamedTuple):
@@ -106,6 +108,7 @@ class ReplayState:
     """The `began` events of those runs."""
     renewals: dict[str, Renewal] = field(default_factory=dict)
     conflicts: dict[str, int] = field(default_factory=dict)
+    postponed: set[str] = field(default_factory=set)
 
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
         """Return those of these steps that have a saved value, wait or error. A try that was cancelled has done nothing."""
@@ -193,6 +196,7 @@ class _Reader:
         replay_state.conflicts |= mark.conflicts
         replay_state.unordered.difference_update(mark.pending)
         replay_state.skipped.update(mark.skipped)
+        replay_state.postponed.update(mark.postponed)
         replay_state.strict |= mark.strict
         if mark.forgotten:
             replay_state.overtaken = {each for each in self._events if split_name(each)[1] == _BEGAN}
