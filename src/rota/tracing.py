@@ -10,7 +10,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager, suppress
-from functools import lru_cache, partial
+from functools import lru_cache
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
@@ -103,7 +103,7 @@ class _Tracing:
         self._tracer_provider = tracer_provider
         self._logger_provider = logger_provider
         self._tracer = trace.get_tracer("rota", __version__, tracer_provider)
-        self._emit = None if logger_provider is None else _error_emitter(logger_provider)
+        self._emit = None if logger_provider is None else _exception_emitter(logger_provider)
         self._parent = parent
         self._name_by_task = name_by_task
         self._baggage = baggage
@@ -175,13 +175,15 @@ class _Tracing:
         producer = trace.get_current_span(stored).get_span_context()
         base = stored if self._parent else trace.set_span_in_context(trace.INVALID_SPAN, stored)
         attributes = self._attributes("process", job)
-        attributes.update({"messaging.message.id": job.id, "messaging.rota.attempt": job.attempt})
+        attributes["messaging.rota.attempt"] = job.attempt
         producers = [producer]
         if len(items := job.batch) > 1:
             attributes["messaging.batch.message_count"] = len(items)
             producers = [
                 trace.get_current_span(propagate.extract(each.metadata, Context())).get_span_context() for each in items
             ]
+        else:
+            attributes["messaging.message.id"] = job.id
         links = list({(each.trace_id, each.span_id): Link(each) for each in producers if each.is_valid}.values())
         return self._tracer.start_span(self._name("process", job), base, SpanKind.CONSUMER, attributes, links, start), base
 
@@ -207,12 +209,7 @@ class _Tracing:
         if self._emit is None:
             span.add_event("exception", details, at)
             return
-        self._emit(
-            timestamp=at or time.time_ns(),
-            context=trace.set_span_in_context(span),
-            event_name=f"messaging.{operation}.exception",
-            attributes=details,
-        )
+        self._emit(operation, timestamp=at or time.time_ns(), context=trace.set_span_in_context(span), attributes=details)
 
     def _flush(self) -> None:
         """Export now, because a later job may get this process killed. An unreachable collector delays the job only briefly."""
@@ -229,8 +226,8 @@ class _Tracing:
         self._flusher.join(_FLUSH_WAIT)
 
 
-def _error_emitter(provider: LoggerProvider) -> Callable[..., None]:
-    """Return a function that emits a log event of severity ERROR."""
+def _exception_emitter(provider: LoggerProvider) -> Callable[..., None]:
+    """Return a function that emits an operation's exception. That of a send is a warning, because its caller gets it too."""
     emit = provider.get_logger("rota", __version__).emit
     try:
         read_signature(emit).bind(event_name="")
@@ -240,7 +237,10 @@ def _error_emitter(provider: LoggerProvider) -> Callable[..., None]:
         from opentelemetry.logs import SeverityNumber
     except ImportError:  # before 1.46
         from opentelemetry._logs import SeverityNumber
-    return partial(emit, severity_number=SeverityNumber.ERROR)
+    severities = {"send": SeverityNumber.WARN, "process": SeverityNumber.ERROR}
+    return lambda operation, **fields: emit(
+        event_name=f"messaging.{operation}.exception", severity_number=severities[operation], **fields
+    )
 
 
 @contextmanager

@@ -326,3 +326,20 @@ def test_compose_reads_files_and_takes_html_alone(shop: Mailer, tmp_path: Any) -
     message = compose(to="ada@example.org", subject="Bill", html="<p>here", attachments=[tmp_path / "bill.pdf"])
     [attached] = shop.letter(message).message.iter_attachments()
     assert (attached.get_filename(), attached.get_content_type()) == ("bill.pdf", "application/pdf")
+
+
+@pytest.mark.parametrize(
+    ("attachment", "kind", "charset", "data"),
+    [
+        (("orders.csv.gz", b"\x1f\x8b"), "application/gzip", None, b"\x1f\x8b"),
+        (("orders.csv", "Grüße\n"), "text/csv", "utf-8", "Grüße\n".encode()),
+        (("orders.csv", b"\xfc"), "text/csv", None, b"\xfc"),
+        (("orders.csv", b"\xc3\xbc", "text/csv; charset=latin-1"), "text/csv", "latin-1", b"\xc3\xbc"),
+        ("notes.txt", "text/plain", "utf-8", "ü".encode()),
+    ],
+)
+def test_an_attachment_is_labelled_as_what_it_is(attachment, kind, charset, data, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "notes.txt").write_bytes("ü".encode())
+    [part] = compose(subject="Export", attachments=[attachment]).iter_attachments()
+    assert (part.get_content_type(), part.get_content_charset(), part.get_payload(decode=True)) == (kind, charset, data)

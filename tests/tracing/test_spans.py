@@ -7,6 +7,7 @@ import socket
 import subprocess
 import sys
 import threading
+import uuid
 from contextlib import closing
 
 import pytest
@@ -15,7 +16,7 @@ from opentelemetry.sdk.logs import LoggerProvider
 from opentelemetry.sdk.logs.export import InMemoryLogRecordExporter, SimpleLogRecordProcessor
 from opentelemetry.trace import SpanKind, StatusCode
 
-from rota import ArgumentsError, ConfigError, Rota, Snooze, StoreError, current_job
+from rota import ArgumentsError, ConfigError, JobNotFound, Rota, Snooze, StoreError, current_job
 from rota.tracing import instrument
 from support.app_helpers import claimed
 from support.hook_helpers import sync_and_async_tasks
@@ -98,6 +99,7 @@ def test_a_call_of_a_batch_task_has_one_span_with_a_link_to_each_item(memory, pr
         index.enqueue(number)
         context.detach(token)
     memory.drain()
+    assert ["messaging.message.id" in span.attributes for span in spans("process")] == [len(each) == 1 for each in calls]
     sent = [span.context.span_id for span in spans("send")]
     assert [linked(span) for span in spans("process")] == [[sent[number] for number in call] for call in calls]
     assert spans("process")[0].attributes["messaging.batch.message_count"] == len(calls[0])
@@ -151,6 +153,9 @@ def test_exceptions_go_to_the_logger_provider_if_there_is_one(memory, provider, 
     [span], [record] = spans("process"), [each.log_record for each in records.get_finished_logs()]
     assert (record.event_name, record.span_id, span.events) == ("messaging.process.exception", span.context.span_id, ())
     assert record.attributes["exception.type"] == "ZeroDivisionError"
+    with pytest.raises(JobNotFound):
+        memory.tasks["work"].using(after=str(uuid.uuid4())).enqueue()
+    assert [each.log_record.severity_number.name for each in records.get_finished_logs()] == ["ERROR", "WARN"]
 
 
 def test_a_snooze_is_no_error(memory, provider, spans):

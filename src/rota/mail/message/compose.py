@@ -5,14 +5,15 @@ from __future__ import annotations
 import mimetypes
 from collections.abc import Mapping, Sequence
 from email.message import EmailMessage
+from os import PathLike
 from pathlib import Path
 
 from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.headers import check_text
 
-Attachment = Path | tuple[str, bytes] | tuple[str, bytes, str]
-"""A path, or a file name and content with an optional MIME type such as `application/pdf`."""
+Attachment = str | PathLike[str] | tuple[str, bytes | str] | tuple[str, bytes | str, str]
+"""A path, or a file name and content with an optional MIME type such as `application/pdf`. Text is sent as UTF-8."""
 
 
 def compose(
@@ -63,20 +64,37 @@ def compose(
             message.set_content(html, subtype="html")
     except UnicodeEncodeError as error:
         raise MessageRefused(f"the text contains a lone surrogate ({error}): decode it correctly first") from error
+    if isinstance(attachments, str | PathLike):
+        raise MessageRefused(f"attachments={brief(attachments)}: pass a list, even for one file")
     for attachment in attachments:
         _attach(message, attachment)
     return message
 
 
 def _attach(message: EmailMessage, attachment: Attachment) -> None:
-    if isinstance(attachment, Path):
-        attachment = (attachment.name, attachment.read_bytes())
+    if isinstance(attachment, str | PathLike):
+        attachment = (Path(attachment).name, Path(attachment).read_bytes())
     name, content, *given = attachment
-    kind = given[0] if given else mimetypes.guess_type(name)[0] or "application/octet-stream"
+    kind = given[0] if given else _type_of(name)
     maintype, _, subtype = str(kind).partition("/")
     if maintype.lower() in ("message", "multipart"):
         maintype, subtype = "application", "octet-stream"
     try:
-        message.add_attachment(content, maintype=maintype, subtype=subtype, filename=name)
+        data = content.encode() if isinstance(content, str) else content
+        # Text without a charset counts as ASCII. Bytes keep a charset that their type names.
+        is_utf8_text = maintype.lower() == "text" and (isinstance(content, str) or (";" not in subtype and _is_utf8(data)))
+        params = {"charset": "utf-8"} if is_utf8_text else None
+        message.add_attachment(data, maintype=maintype, subtype=subtype, filename=name, params=params)
     except ValueError as error:
         raise MessageRefused(f"the attachment {brief(name)} of type {brief(kind)} cannot be added: {error}") from error
+
+
+def _type_of(name: str) -> str:
+    kind, compression = mimetypes.guess_type(name)
+    if compression is not None:  # `kind` is that of the file inside
+        kind = "application/gzip" if compression == "gzip" else None
+    return kind or "application/octet-stream"
+
+
+def _is_utf8(data: bytes) -> bool:
+    return str(data, errors="replace").encode() == data
