@@ -251,7 +251,7 @@ def test_items_share_a_call_only_with_the_same_context_tenant_and_limit_key(cloc
     tenant.reset(token)
     clock.move(seconds=1)
     clocked.drain()
-    assert calls == [(None, [("a", 1), ("a", 3)]), (None, [("a", 2)]), (None, [("b", 1)]), ("x", [("a", 5)])]
+    assert calls == [(None, [("a", 1), ("a", 3)]), (None, [("b", 1)]), (None, [("a", 2)]), ("x", [("a", 5)])]
 
 
 def test_items_share_a_call_only_with_the_same_metadata(memory):
