@@ -26,10 +26,8 @@ def test_a_prune_deletes_a_bounded_number_of_kept_outcomes_and_the_next_goes_on(
         part = app.task(name="part")(lambda: None)
         with app.together():
             parents = [part.enqueue() for _ in range(5)]
-            follower = part.using(after=parents, queue="later").enqueue()
-        app.drain(["default"])
-        follower.cancel()
-        app.delete(follower.id)
+            part.using(after=parents).enqueue()
+        app.drain()
         left = []
         for _ in range(2):
             app.store.prune({}, 10)

@@ -469,6 +469,18 @@ limit :limit
 -- Delete the kept outcomes with these names.
 delete from rota_links where job = {no_job} and name in :names
 
+-- name: kept_candidates
+-- The jobs whose kept outcomes may have no follower once these jobs are deleted: those of these jobs that a link leads to, and
+-- their parents that have a kept outcome.
+select parent from rota_links where parent in :ids
+union
+select parent from rota_links as l where job in :ids and (select true from rota_links where {is_kept_outcome_of_parent})
+
+-- name: delete_unfollowed_kept
+-- Delete the kept outcomes of those of these jobs that have no follower.
+delete from rota_links as l
+where parent in :ids and job = {no_job} and (select true from rota_links where parent = l.parent and n > 0 limit 1) is null
+
 -- name: unsettled_counts
 -- Count, by queue and task, the jobs that are not due but that `promote` would release or cancel. The last column is the
 -- earliest time since which one of these jobs has been waiting for `promote`.
