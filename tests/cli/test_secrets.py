@@ -36,7 +36,7 @@ from support.workers import eventually
 pytestmark = pytest.mark.slow
 
 SECRET, HARMLESS = "made-up-9c41", "bakery-17"
-KINDS = ("held", "failed", "debounced", "halted", "behind", "follower", "by_field", "echoed", "mail")
+KINDS = ("held", "failed", "debounced", "halted", "behind", "follower", "by_field", "echoed", "asking", "mail")
 
 COMMANDS = {
     "jobs": ["", "--csv", "--next-first"],
@@ -47,7 +47,7 @@ COMMANDS = {
     "jobs rehearse": [""],
     "jobs stack": ["{held}"],
     "jobs wait": ["{failed}"],
-    "jobs signal": ["{held} go --force"],
+    "jobs signal": ["{held} go --force", "{asking} typo"],
     "jobs post": ["{held} note --force"],
     **dict.fromkeys(("queues", "tasks", "workers", "limits", "keys", "schedules", "stats", "metrics", "migrate"), ("",)),
     "check": ["--jobs --max-wait 0.001"],
@@ -102,7 +102,7 @@ class Shop:
             current_job().progress(1, 2, f"calling {token or tenant}")
             with suppress(ValueError):
                 current_job().step("call", decline, token or tenant)
-            current_job().step("note", lambda: None)
+            current_job().step(f"note {token or tenant}", lambda: None)
             decline(token or tenant)
 
         def decline(text: str) -> None:
@@ -110,6 +110,10 @@ class Shop:
 
         def echo(token: str = "", tenant: str = "") -> str:
             return current_job().step("link", lambda: f"/?key={token or tenant}")
+
+        def ask(token: str = "", tenant: str = "") -> None:
+            current_job().sleep(f"nap {token or tenant}", 0)
+            current_job().wait_any([f"go {token or tenant}", "stop"])
 
         def bill(account: Any) -> None: ...
 
@@ -143,6 +147,7 @@ class Shop:
             "behind": plain.using(sequence=f"account:{value}").enqueue(**self.arguments),
             "follower": plain.using(after=plain.using(after=halting).enqueue()).enqueue(),
             "echoed": app.task(name="echo", keep_result=True)(echo).enqueue(**self.arguments),
+            "asking": app.task(name="ask")(ask).enqueue(**self.arguments),
             "mail": mailer.deliver_later(compose(to="ada@example.org", subject="Hi", text=value), delay="1h")
             if value == SECRET
             else plain.enqueue(),
@@ -183,6 +188,7 @@ def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
     one, several = client_of(shop.app), Client(Dashboard({"a": shop.app, "b": shop.app}, authorize=lambda _: "operator"))
     rules = [(one, rule) for rule in PAGES.iter_rules()] + [(several, rule) for rule in STORES_ROUTES.iter_rules()]
     form = {"queue": "default", "worker": "none", "size": "1/d", "action": "edit", "priority": "2", "step": "first"}
+    yield "a retry from a step", one.get("/jobs/from-step", query_string={"id": shop.ids["failed"], "step": "call"}).text
     for method in ("GET", "POST"):
         for (client, rule), id, name in product(rules, shop.ids.values(), ("yearly", "partner")):
             if method in (rule.methods or ()):
@@ -192,6 +198,7 @@ def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
                     response = client.open(path, method=method, query_string=query, data=values, headers=SAME_ORIGIN)
                     assert response.status_code < 500, path
                     yield f"{method} {rule.rule}", response.text
+    yield "the failed workflows", one.get("/workflows?state=failed").text
     by_key = {"action": "cancel", "scope": "all", "key": value, "began": machine_now()}
     one.post("/jobs/change", data=by_key, headers=SAME_ORIGIN)
     audit = one.get("/audit").text
@@ -205,6 +212,7 @@ def routes(shop: Shop) -> Iterator[tuple[str, str]]:
     health = client.get("/v1/health?jobs=true").text
     assert "was declined" in health
     yield "the problems", health
+    yield "an unknown step", client.post(f"/v1/jobs/{shop.ids['failed']}/retry?from_step=typo").text
     for (method, route, _), id in product(ROUTES, shop.ids.values()):
         if not route.endswith("/events") or shop.app.get(id).status.final:
             path = re.sub("{name.*}", "sync", route.replace("{id}", id))
@@ -308,3 +316,37 @@ def test_a_schedules_form_keeps_a_redacted_key(url: str) -> None:
             "/schedules/edit", data=names | {"when": "@daily", "key": "[redacted]", "seen": seen}, headers=SAME_ORIGIN
         )
         assert (saved.status_code, app.schedules()[0].job.key) == (303, f"sync:{SECRET}")
+
+
+@pytest.mark.parametrize("interface", ["command", "page", "route"])
+def test_a_hidden_step_or_signal_is_found_by_the_name_that_is_shown(url: str, call: Call, interface: str) -> None:
+    secrets, ran = [SECRET, "invented-77b0"], []
+    with Rota(url) as app:
+
+        @app.task(name="call")
+        def task(passwords: list[str], pin: int, token: str) -> None:
+            for each in passwords:
+                current_job().step(f"call {each} 1", ran.append, each)
+            current_job().receive(f"go {passwords[1]}")
+
+        job, client = task.enqueue(secrets, 1, "1"), client_of(app)
+        app.drain()
+        _, second, signal = shown = [step["name"] for step in call.json("jobs", "show", job.id)["steps"]]
+        assert shown == ["call [redacted] 1", "call [redacted 2] 1", "go [redacted 2]"]
+        if interface == "command":
+            call("jobs", "retry", job.id, "--from-step", second, "--yes")
+        elif interface == "page":
+            form = {"id": job.id, "step": second, "claim": 1, "state": "scheduled"}
+            client.post("/jobs/from-step", data=form, headers=SAME_ORIGIN)
+        else:
+            TestClient(Api(app, authorize=lambda _: Grant("ada"))).post(
+                f"/v1/jobs/{job.id}/retry", params={"from_step": second}
+            )
+        app.drain()
+        if interface == "page":
+            client.post("/jobs/signal", data={"id": job.id, "name": signal, "value": "1"}, headers=SAME_ORIGIN)
+        else:
+            call("jobs", "signal", job.id, signal)
+        app.drain()
+        assert (ran, job.refresh().status) == ([*secrets, secrets[1]], "succeeded")
+        assert secrets[1] not in call("audit")

@@ -46,7 +46,8 @@ class Cursor:
         for name, item in update.items:
             self.after[name] = item.n
             value = secrets.value(context.redactor.payload(json.dumps(item.value)))
-            yield event("item", self, {"stream": name, "n": item.n, "value": value, "step": item.step, "try_id": item.try_id})
+            step = secrets.name(item.step)
+            yield event("item", self, {"stream": name, "n": item.n, "value": value, "step": step, "try_id": item.try_id})
         if update.more:
             return
         job = await context.ashown(update.row)

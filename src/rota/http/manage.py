@@ -16,6 +16,7 @@ from rota.admin.audit import Recorder
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.records import problems_record, queue_record
 from rota.admin.search import Search, search_jobs
+from rota.admin.steps.shown import ShownSteps
 from rota.errors import MoveRefused
 from rota.http.context import SOURCE, Context, respond
 from rota.http.scopes import owner_name, scoped_name
@@ -130,6 +131,10 @@ async def retry(context: Context) -> Response:
 def _apply(context: Context, change: Change, row: JobRow) -> tuple[Changed, bool, JobRow]:
     """Return the store's result, whether the job was changed, and the job afterwards."""
     app = context.app
+    if change.from_step is not None and row.state is not State.RUNNING:
+        shown = ShownSteps(app.store, row.id, context.secrets(row))
+        step = shown.saved_step(change.from_step)
+        change = replace(change, from_step=step, shown_step=shown.name(step))
     recorder = Recorder(app.store, context.grant.user, SOURCE, change.transition.value, app.now)
     bulk = BulkChange(app.store, change, app._settings.kept, app.now, recorder=recorder)
     changed = bulk.apply_to_ids([row.id])[0]

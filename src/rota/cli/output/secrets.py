@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 
 import click
 
+from rota.admin.steps.shown import ShownSteps
 from rota.app import Rota
 from rota.model import JobRow, NewJob
 from rota.tasks.redaction.jobs import Causes, JobSecrets
@@ -32,6 +33,10 @@ def redactor_of(app: Rota) -> Redactor:
 
 def secrets_of(app: Rota, job: JobRow | NewJob) -> JobSecrets:
     return JobSecrets(redactor_of(app), job, app.store)
+
+
+def shown_steps(app: Rota, job: JobRow) -> ShownSteps:
+    return ShownSteps(app.store, job.id, secrets_of(app, job))
 
 
 def secrets_of_all(app: Rota, jobs: Iterable[JobRow]) -> Iterator[JobSecrets]:

@@ -20,14 +20,16 @@ def retry(page: Page) -> Response:
     page.require_operator()
     values, problem = page.request.values, None
     job = page.job(values.get("id", ""))
+    shown = page.shown_steps(job)
     try:
-        plan = retry_plan(page.store, job, values.get("step", ""))
+        step = shown.saved_step(values.get("step", ""))
+        plan = retry_plan(page.store, job, step).without_secrets(shown)
     except (ConfigError, MoveRefused) as error:
         return page.redirect(f"jobs/{job.id}", f"{str(error)[:1].upper()}{str(error)[1:]}.", succeeded=False)
     if page.request.method == "POST":
         try:
             plan.check_current(forms.integer(values, "claim"), values.get("state"))
-            return _apply(page, plan, followers="followers" in values, keep_signals="keep_signals" in values)
+            return _apply(page, plan, step, followers="followers" in values, keep_signals="keep_signals" in values)
         except MoveRefused as error:
             problem = str(error)
     return page.render(
@@ -41,9 +43,9 @@ def retry(page: Page) -> Response:
     )
 
 
-def _apply(page: Page, plan: RetryPlan, *, followers: bool, keep_signals: bool) -> Response:
+def _apply(page: Page, plan: RetryPlan, step: str, *, followers: bool, keep_signals: bool) -> Response:
     job, what = plan.job, f"from the step {plan.step!r}{', keeping its signals' * keep_signals}"
-    with page.changing(Change(Transition.RETRY, followers=followers, from_step=plan.step, keep_signals=keep_signals)) as bulk:
+    with page.changing(Change(Transition.RETRY, followers=followers, from_step=step, keep_signals=keep_signals)) as bulk:
         bulk.description = f"retried job {job.id} {what}"
         changed = bulk.apply_to_ids([job.id], [job.state])[0]
     if changed.before is not job.state:

@@ -24,13 +24,16 @@ def form(page: Page) -> Response:
 def post(page: Page) -> Response:
     values = page.request.form
     job, name = page.job(values["id"]), values["name"]
+    shown = page.shown_steps(job)
+    true_name = shown.true_name(name)
+    name = shown.name(true_name)
     try:
         value = read_value(values)
         raw, message_id = raw_json(value), values.get("message_id")
-        check = check_message(page.store, job.id, name, value, message_id)
+        check = check_message(page.store, job.id, true_name, value, message_id).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the message's type: {check.mismatch}", misfit=True)
-        added = page.app.get(job.id).post(name, raw, message_id)
+        added = page.app.get(job.id).post(true_name, raw, message_id)
     except (ArgumentsError, ConfigError, MoveRefused) as error:
         return _render(page, job, str(error))
     target = f"jobs/{job.id}"
@@ -44,11 +47,12 @@ def post(page: Page) -> Response:
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
-    pending = [step for step in steps_of(page.store, job)[0] if step.pending and step.kind != "signal"]
+    shown = page.shown_steps(job)
+    pending = [shown.step(step) for step in steps_of(page.store, job)[0] if step.pending and step.kind != "signal"]
     awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.awaited]))
     name, expected = page.request.values.get("name", awaited[0] if len(awaited) == 1 else ""), None
     with suppress(ConfigError):  # the name is missing or invalid
-        expected = check_message(page.store, job.id, name).expected
+        expected = check_message(page.store, job.id, shown.true_name(name)).expected
     return page.render(
         "message.html",
         live=False,

@@ -21,16 +21,19 @@ def form(page: Page) -> Response:
 def send(page: Page) -> Response:
     values = page.request.form
     job, name = page.job(values["id"]), values["name"]
+    shown = page.shown_steps(job)
+    true_name = shown.true_name(name)
+    name = shown.name(true_name)
     try:
         raw = raw_json(value := read_value(values))
-        check = check_signal(page.store, job.id, name, value)
+        check = check_signal(page.store, job.id, true_name, value).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
-        sent = page.app.signal(job.id, name, raw, keep="keep" in values)
+        sent = page.app.signal(job.id, true_name, raw, keep="keep" in values)
     except (ArgumentsError, ConfigError, MoveRefused) as error:
         return _render(page, job, str(error))
     target = f"jobs/{job.id}"
-    if not sent and not was_late(page.store, job.id, name, check):
+    if not sent and not was_late(page.store, job.id, true_name, check):
         return page.redirect(target, "Nothing was sent: another signal came first.", succeeded=False)
     page.audit(
         "signal", f"sent the signal {name!r} to job {job.id}{', overriding its type' if check.mismatch else ''}", ids=[job.id]
@@ -44,7 +47,8 @@ def send(page: Page) -> Response:
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
-    pending = [step for step in steps_of(page.store, job)[0] if step.pending and step.kind != "message"]
+    shown = page.shown_steps(job)
+    pending = [shown.step(step) for step in steps_of(page.store, job)[0] if step.pending and step.kind != "message"]
     awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.name]))
     name = page.request.values.get("name", awaited[0] if len(awaited) == 1 else "")
     return page.render(
@@ -54,7 +58,7 @@ def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool
         job=job,
         name=name,
         awaited=awaited,
-        expected=marks_of(page.store, job).expected.get(name),
+        expected=marks_of(page.store, job).expected.get(shown.true_name(name)),
         form_for=form_for,
         problem=problem and f"Nothing was sent: {problem}.",
         misfit=misfit,

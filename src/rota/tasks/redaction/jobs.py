@@ -19,7 +19,6 @@ from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
 
 if TYPE_CHECKING:
     from rota.stores.base import Store
-    from rota.tasks.steps.saved import SavedStep
 
 _Text = TypeVar("_Text", str, str | None)
 Causes = dict[str, set[str]]
@@ -108,8 +107,13 @@ class JobSecrets:
             return key
         bare = key.strip('"').casefold()  # a limit's key is JSON
         is_part = len(bare) >= _DISTINCTIVE and any(bare in each.casefold() for each in self.spellings)
-        secrets = {each for each in self.spellings if len(each) >= SHORT}  # `session_id="1"` must not hide `order-1`
-        return REDACTED if is_part or masked([key], occurring(secrets, [key])) != [key] else key
+        return REDACTED if is_part or self.name(key) != key else key
+
+    def name(self, name: _Text) -> _Text:
+        """Like `text`, but without the short secrets: `session_id="1"` must not hide a part of `order-1`."""
+        if not name:
+            return name
+        return masked([name], {each for each in occurring(self.spellings, [name]) if len(each) >= SHORT})[0]
 
     def limit_key(self, limit: str, key: str) -> str:
         """Without the task's code, unnamed arguments are not known as secrets, so the limit's name counts too."""
@@ -129,12 +133,13 @@ class JobSecrets:
     def attempt(self, attempt: AttemptRow) -> AttemptRow:
         return replace(attempt, failure=attempt.failure and self.failure(attempt.failure))
 
-    def step(self, step: SavedStep) -> SavedStep:
-        return replace(step, value=step.value and self.named(step.name, step.value), error=self.text(step.error))
-
     def named(self, name: str, stored: str) -> str:
         """Return the redacted JSON of a step's value or a message. Its name counts as its key."""
         return self._json(_payload(stored, self._redactor.step(name, stored)))
+
+    def named_value(self, name: str, stored: str | None) -> Any:
+        """Like `named`, as JSON data."""
+        return self.value(self._redactor.step(name, stored or "null"))
 
     def value(self, value: Any) -> Any:
         """Return JSON data with a placeholder wherever a string repeats a distinctive secret."""

@@ -44,7 +44,7 @@ from rota.cli.commands.jobs.filters import (
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
-from rota.cli.output.secrets import redactor_of, secrets_of, secrets_option
+from rota.cli.output.secrets import redactor_of, secrets_option, shown_steps
 from rota.cli.params import time_left, timestamp
 from rota.model import FINAL, TRANSITIONS, Changed, JobRow, State, Transition
 from rota.rules.options import EDIT_FINISHED, edit_of
@@ -146,6 +146,11 @@ def _retry_one(
     app = open_existing_app(ctx)
     job = app.get(resolve_id(app, ids[0])).row
     edited = _edited(app, job, values) if values else None
+    shown_step = None
+    if from_step is not None:
+        shown = shown_steps(app, job)
+        from_step = shown.saved_step(from_step)
+        shown_step = shown.name(from_step)
     if fresh is None and from_step is None and steps_of(app.store, job)[0]:
         raise click.UsageError(
             "the job has steps that were saved with its old arguments: "
@@ -160,7 +165,9 @@ def _retry_one(
         return
     if from_step is not None and not yes:
         confirm_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals)
-    change = Change(Transition.RETRY, followers=followers, from_step=from_step, keep_signals=keep_signals)
+    change = Change(
+        Transition.RETRY, followers=followers, from_step=from_step, keep_signals=keep_signals, shown_step=shown_step
+    )
     if dry_run or edited is None:
         change_by_ids(ctx, app, change, [job.id], dry_run, as_json)
         return
@@ -384,23 +391,28 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
 
 
 def preview_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool, as_json: bool) -> None:
-    plan, revived = retry_plan(app.store, job, step), _followers(app, job, followers)
+    plan, revived = _shown_plan(app, job, step), _followers(app, job, followers)
     if as_json:
         counts = {state.value: (state is job.state) + revived * (state is State.CANCELLED) for state in State}
-        secrets, parts = secrets_of(app, job), {"again": plan.again, "kept": plan.kept}
-        steps = {name: [step_record(secrets.step(each)) for each in part] for name, part in parts.items()}
+        parts = {"again": plan.again, "kept": plan.kept}
+        steps = {name: [step_record(each) for each in part] for name, part in parts.items()}
         signals = {"signals": dict.fromkeys(plan.signals, "kept" if keep_signals else "forgotten")}
         write_json({"dry_run": True, "jobs": counts, "total": 1 + revived} | steps | signals)
         return
-    echo(f"{job.id}  would be retried from the step {step!r}{_with(revived)} (is {job.state})")
+    echo(f"{job.id}  would be retried from the step {plan.step!r}{_with(revived)} (is {job.state})")
     _print_plan(plan, keep_signals, err=False)
 
 
 def confirm_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool) -> None:
     """List what will run again, and ask. Raises `MoveRefused` if the job changes before the answer."""
-    _print_plan(retry_plan(app.store, job, step), keep_signals, err=True)
-    confirm(f"Retry job {job.id} ({job.task}, {job.state}) from the step {step!r}{_with(_followers(app, job, followers))}?")
+    plan, revived = _shown_plan(app, job, step), _followers(app, job, followers)
+    _print_plan(plan, keep_signals, err=True)
+    confirm(f"Retry job {job.id} ({job.task}, {job.state}) from the step {plan.step!r}{_with(revived)}?")
     retry_plan(app.store, app.get(job.id).row, step).check_current(job.claim, job.state)
+
+
+def _shown_plan(app: Rota, job: JobRow, step: str) -> RetryPlan:
+    return retry_plan(app.store, job, step).without_secrets(shown_steps(app, job))
 
 
 def _followers(app: Rota, job: JobRow, wanted: bool) -> int:

@@ -32,6 +32,7 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.search import Search, all_matches, search_scheduled
+from rota.admin.steps.shown import ShownSteps
 from rota.admin.steps.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs import change
@@ -281,8 +282,9 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     steps, earlier = steps_of(app.store, row, whole=as_json)
     marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
     call, lasting = last_call(app.store, row), key_of(app.store, row)
-    steps, unread = [secrets.step(each) for each in steps], unread_of(app.store, row.id).without(secrets)
-    marks = replace(marks, warnings=[secrets.text(each) for each in marks.warnings])
+    shown_steps = ShownSteps(app.store, row.id, secrets)
+    steps, marks = [shown_steps.step(each) for each in steps], shown_steps.marks(marks)
+    unread = unread_of(app.store, row.id).without(secrets)
     call = call and replace(call, progress=secrets.progress(call.progress))
     if as_json:
         workflow = {

@@ -11,6 +11,7 @@ from rota.cli.commands.jobs.filters import resolve_id
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import echo
 from rota.cli.output.json import json_option, write_json
+from rota.cli.output.secrets import shown_steps
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused
@@ -41,11 +42,13 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     raw = _raw_value(value)
     app = open_existing_app(ctx)
     id = resolve_id(app, id)
-    state = app.get(id).status
+    job = app.get(id).row
+    state, shown = job.state, shown_steps(app, job)
+    name = shown.true_name(name)
     stopped = state.final and state is not State.SUCCEEDED
     if stopped and not keep:
         raise MoveRefused(f"job {id} has finished ({state}): pass --keep to keep the signal for its retry")
-    check = check_signal(app.store, id, name, value)
+    check = check_signal(app.store, id, name, value).without(shown.secrets)
     if check.mismatch and not force:
         sent = late = False
         problem = (
@@ -57,9 +60,9 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
         problem = "another signal came first"
     if sent or late:
         overridden = ", overriding its type" if check.mismatch else ""
-        audit(app, "signal", f"sent the signal {name!r} to job {id}{overridden}", ids=[id])
+        audit(app, "signal", f"sent the signal {shown.name(name)!r} to job {id}{overridden}", ids=[id])
     if as_json:
-        write_json({"id": id, "name": name, "sent": sent, "late": late} | _check_record(check))
+        write_json({"id": id, "name": shown.name(name), "sent": sent, "late": late} | _check_record(check))
     elif sent:
         echo(f"{id}  signalled{f'; deliver it with rota jobs retry {id}' if stopped else ''}")
     elif late:
@@ -95,14 +98,16 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
     raw = _raw_value(value)
     app = open_existing_app(ctx)
     id = resolve_id(app, id)
-    check = check_message(app.store, id, name, value, message_id)
+    job = app.get(id)
+    shown = shown_steps(app, job.row)
+    name = shown.true_name(name)
+    check = check_message(app.store, id, name, value, message_id).without(shown.secrets)
     refused = check.mismatch is not None and not force
-    if added := not refused and app.get(id).post(name, raw, message_id):
-        audit(
-            app, "post", f"posted a message {name!r} to job {id}{', overriding its type' if check.mismatch else ''}", ids=[id]
-        )
+    if added := not refused and job.post(name, raw, message_id):
+        overridden = ", overriding its type" if check.mismatch else ""
+        audit(app, "post", f"posted a message {shown.name(name)!r} to job {id}{overridden}", ids=[id])
     if as_json:
-        write_json({"id": id, "name": name, "added": added} | _check_record(check))
+        write_json({"id": id, "name": shown.name(name), "added": added} | _check_record(check))
     elif refused:
         advice = "Correct the value, or pass --force if the type has changed"
         echo(f"{id}  got no message: {check.mismatch}. The job expects {check.expected}. {advice}", err=True)
