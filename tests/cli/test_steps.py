@@ -12,6 +12,7 @@ import pytest
 from cli.conftest import Call
 from rota import Rota, WaitTimeout, current_job
 from rota.codec.signal_types import describe_type
+from support.imports import Imports
 from support.orders import Orders
 
 APPROVAL = 'Approval as {"ok": bool, "note"?: str}'
@@ -155,7 +156,7 @@ def test_the_list_has_the_jobs_that_a_kept_gather_retries(orders: Orders, call: 
 def test_a_retry_from_a_step_takes_one_job_and_a_step_that_it_has(orders: Orders, call: Call) -> None:
     job = orders.failed()
     assert "did you mean 'labels'?" in call.result("jobs", "retry", job.id, "--from-step", "label").stderr
-    call("jobs", "retry", "--status", "failed", "--from-step", "labels", "--yes", status=2)
+    call("jobs", "retry", job.id, "--status", "failed", "--from-step", "labels", "--yes", status=2)
     call("jobs", "retry", job.id, "--from-step", "labels", "--fresh", "--yes", status=2)
     assert job.refresh().status == "failed"
 
@@ -189,3 +190,54 @@ def test_a_long_plan_still_lists_every_gather_and_signal(orders: Orders, call: C
         "approval: the signal must be sent again",
         "1 more: run again",
     ]
+
+
+def test_a_filter_retries_the_jobs_that_have_the_step(orders: Orders, call: Call) -> None:
+    imports = Imports(orders.app)
+    jobs = [imports.failed(), imports.failed()]
+    imports.broken.clear()
+    retry = ("jobs", "retry", "--status", "failed", "--from-step", "embed")
+    assert call.json(*retry, "--dry-run")["total"] == 2
+    declined = call.result(*retry, input="n\n")
+    assert "embed: is kept, but retries its 1 job that did not succeed" in declined.stderr
+    assert "skipping 2 jobs without that saved step" in declined.stderr
+    assert ("Retry 2 jobs" in declined.output, jobs[0].refresh().status) == (True, "failed")
+    assert call(*retry, "--yes") == "retried 2 of 2 jobs\n"
+    orders.app.drain()
+    assert ([job.refresh().result() for job in jobs], imports.calls) == ([[0, 10, 20]] * 2, [1, 1])
+
+
+def test_a_filter_skips_a_job_whose_gather_cannot_be_repaired(orders: Orders, call: Call) -> None:
+    imports = Imports(orders.app, at_most_once=True)
+    refused = imports.failed()
+    imports.failed_child().delete()
+    other = imports.failed()
+    result = call.result("jobs", "retry", "--task", "ingest", "--from-step", "embed", "--yes")
+    assert f"job {refused.id} was not retried" in result.stderr
+    assert (refused.refresh().status, other.refresh().status) == ("failed", "scheduled")
+
+
+def test_the_plan_for_new_arguments_repeats_the_whole_gather(orders: Orders, call: Call) -> None:
+    retry = ("jobs", "retry", Imports(orders.app).failed().id, "--from-step", "embed", "--dry-run")
+    assert "embed: enqueues its 3 jobs again" in call(*retry, "--set", "parts=2")
+
+
+@pytest.mark.parametrize("command", ["show", "explain"])
+@pytest.mark.parametrize("handler", ["mark", "none"])
+def test_only_a_saved_error_needs_a_retry_from_its_step(orders: Orders, call: Call, command: str, handler: str) -> None:
+    job = Imports(orders.app, handler).failed()
+    words = " ".join(call("jobs", command, job.id).split())
+    assert (f"rota jobs retry {job.id} --from-step embed" in words) == (handler == "mark")
+
+
+def test_an_error_after_a_saved_one_needs_a_plain_retry(orders: Orders, call: Call) -> None:
+    @orders.app.task(name="parse", max_attempts=1)
+    def parse() -> None:
+        with suppress(ValueError):
+            current_job().step("first", int, "one")
+        current_job().step("mark", lambda: None)
+        int("two")
+
+    job = parse.enqueue()
+    orders.app.drain()
+    assert f"retry {job.id} --from-step" not in call("jobs", "show", job.id)

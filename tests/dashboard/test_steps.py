@@ -6,6 +6,7 @@ import pytest
 
 from dashboard.shop import client_of, elements, follow, post, text
 from rota import Rota
+from support.imports import Imports
 from support.orders import Orders
 
 
@@ -95,3 +96,9 @@ def test_a_viewer_gets_no_buttons(orders: Orders) -> None:
     assert ("Signal of type Approval" in page, "Retry from here" in page, "Send" in page) == (True, False, False)
     for path in ("from-step", "signal"):
         assert viewer.get(f"/jobs/{path}?id={job.id}&step=charge").status_code == 403
+
+
+def test_the_page_of_a_job_that_raised_a_saved_error_offers_the_retry_from_that_step(memory: Rota) -> None:
+    job, client = Imports(memory).failed(), client_of(memory)
+    confirmation = follow(client, client.get(f"/jobs/{job.id}"), "Retry from “embed”")
+    assert "retries its 1 job that did not succeed" in text(confirmation)

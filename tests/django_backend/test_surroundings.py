@@ -126,3 +126,29 @@ print(save.enqueue(save.enqueue(-1).output).errors[0].exception_class.__name__, 
 def test_the_immediate_backend_has_transactions_and_outputs(tmp_path: Path) -> None:
     settings = {"DATABASES": {"default": sqlite(tmp_path)}, "TASKS": backend("ImmediateBackend")}
     assert python(tmp_path, "-c", PRELUDE + IMMEDIATE, **settings).splitlines()[:2] == ["3", "TaskCancelled 8"]
+
+
+PRIORITIES = """
+app.migrate()
+
+@task
+def plain():
+    return current_job().priority
+
+@task(priority=3)
+def urgent():
+    return current_job().priority
+
+@task
+def parent():
+    children = [plain, plain.using(priority=0), urgent]
+    print([current_job().gather(str(n), child, [()])[0] for n, child in enumerate(children)])
+
+parent.using(priority=-10).enqueue()
+app.drain()
+"""
+
+
+def test_a_gathered_job_inherits_a_priority_that_nothing_sets(tmp_path: Path) -> None:
+    output = python(tmp_path, "-c", PRELUDE + PRIORITIES, DATABASES={"default": sqlite(tmp_path)})
+    assert output.splitlines()[0] == "[-10, 0, 3]"

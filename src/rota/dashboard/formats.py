@@ -22,7 +22,7 @@ MAX_JSON = DETAIL_LENGTH
 _JSON_TOKEN = re.compile(r'(?P<key>"(?:[^"\\]|\\.)*"(?=:))|(?P<string>"(?:[^"\\]|\\.)*"?)|(?P<literal>[\w.+-]+)')
 _MENTION = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\+00:00)"
-    r"|(?P<command>rota jobs retry [0-9a-f-]{36}(?: --followers)?"
+    r"|(?P<command>rota jobs retry [0-9a-f-]{36}(?: --followers| --from-step .+(?=\.$))?"
     r"|--queues [\w.=,-]*\w(?=[.,]?(?: |$))"
     r"|rota jobs (?:delete|stack|explain) [0-9a-f-]{36}|rota jobs (?:signal|post) [0-9a-f-]{36} .+ JSON(?=\.$)"
     r"|rota (?:queues|tasks) resume [\w.-]+(?=\.$)|rota worker(?=\.$))"

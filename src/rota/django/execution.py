@@ -45,6 +45,7 @@ class Executor:
         self._parameters = Parameters(task.module_path, self._without_context(as_called(task.func)))
         function, options = self._function(), {"name": task.module_path} | options
         self.rota_task = app.task(queue=task.queue_name, priority=int(task.priority), keep_result=True, **options)(function)
+        self.rota_task._sets_priority = bool(task.priority)  # Django passes 0 if a declaration has none
         self.rota_task._recorder = self._parameters
         self.rota_task.signature = JsonSignature(
             function, self._parameters, must_bind=any(limit.key or limit.cost is not None for limit in self.rota_task.limits)

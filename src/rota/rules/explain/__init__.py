@@ -103,6 +103,7 @@ def explain(
     call: Call | None = None,
     cause: str | None = None,
     line: Line | None = None,
+    from_step: str | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
@@ -112,7 +113,7 @@ def explain(
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
     and `alone` that its running attempt may need a worker to itself. `cause` is the job whose end led to its cancellation.
-    `line` is a held job's place in `room`.
+    `line` is a held job's place in `room`. `from_step` is the step whose saved error has failed the job.
     """
     if line is not None and not line.is_cut:
         ahead = line.ahead
@@ -122,7 +123,7 @@ def explain(
         text = [
             *_dependencies(job, wait),
             _batch(job, items),
-            *_sentences(job, now, workers, room, holders, ahead, line, pause, is_stuck),
+            *_sentences(job, now, workers, room, holders, ahead, line, pause, is_stuck, from_step),
             "" if cause is None else f"To run it after that job, use rota jobs retry {cause} --followers.",
             *([] if load is None else occupancy_sentences(load, now)),
             _call(job, call),
@@ -141,6 +142,10 @@ def explain(
         job.id, job.task, job.queue, job.state, job.earliest, sentences, room, list(holders), ahead, pause, seal, wait,
         job.blocked, call,
     )  # fmt: skip
+
+
+def retry_command(job: str, from_step: str | None) -> str:
+    return f"rota jobs retry {job}" + ("" if from_step is None else f" --from-step {quote(from_step)}")
 
 
 def _dependencies(job: JobRow, wait: Wait | None) -> list[str]:
@@ -176,6 +181,7 @@ def _sentences(
     line: Line | None,
     pause: PauseRow | None,
     stuck: bool,
+    from_step: str | None,
 ) -> list[str]:
     paused = "" if pause is None else _paused(pause, now)
     match job.state:
@@ -205,6 +211,8 @@ def _sentences(
         case State.FAILED:
             halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
             advice = f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {job.id}."
+            if from_step is not None:
+                advice = f"A plain retry replays the saved error. Fix the cause, and use {retry_command(job.id, from_step)}."
             return [_finished(job, now), halts, advice]
         case State.CANCELLED if job.expired:
             return [_finished(job, now), f"It did not start in time. To run it anyway, use rota jobs retry {job.id}."]

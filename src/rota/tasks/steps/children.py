@@ -103,9 +103,14 @@ class Children:
         return None
 
 
-def children_of(task: object, client: Enqueuer) -> Children:
-    """Raise `ConfigError` unless the jobs of this task can be gathered by a job of this client's app."""
+def children_of(task: object, client: Enqueuer, priority: int) -> Children:
+    """Raise `ConfigError` unless the jobs of this task can be gathered by a job of this client's app.
+
+    `priority` is that of the gathering job.
+    """
     task = as_task(task)
+    if priority and isinstance(task, BoundTask | NamedTask) and not _has_priority(task, client):
+        task = task.using(priority=priority)
     if isinstance(task, BoundTask):
         declared, connection = task._task, task._connection
         if not declared.keep_result and declared.signature.returns_value():
@@ -152,6 +157,15 @@ def children_of(task: object, client: Enqueuer) -> Children:
         if value is not None:
             raise ConfigError(f"the jobs of a gather cannot have `{option}`: omit it for {children.task}")
     return children
+
+
+def _has_priority(task: BoundTask[..., Any] | NamedTask, client: Enqueuer) -> bool:
+    """Return whether the task or its `using` sets a priority. A stored declaration has 0 for none."""
+    if isinstance(task, BoundTask):
+        return "priority" in task._given or task._task._sets_priority
+    if any("priority" in given for given in task._changes):
+        return True
+    return client.sets_priority(task.name) or task._options().priority != 0
 
 
 def _listed(calls: Iterable[Sequence[Any]]) -> Iterable[Sequence[Any]]:

@@ -12,16 +12,13 @@ import click
 from click.core import ParameterSource
 from msgspec.structs import replace
 
-from rota._utils.formats import plural
 from rota._utils.ids import is_id
 from rota.admin.arguments import edited_job, fields_of_job, retry_edited
 from rota.admin.audit import PAST_TENSE
 from rota.admin.bulk import BulkChange, Change
-from rota.admin.dependencies.followers import cancelled_again, cancelled_followers
-from rota.admin.records import step_record
+from rota.admin.dependencies.followers import cancelled_again
 from rota.admin.search import Search, all_matches
 from rota.admin.selection import can_change, changeable
-from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.admin.steps.waits import steps_of
 from rota.app import Rota
 from rota.cli.commands.jobs.bulk import (
@@ -41,6 +38,7 @@ from rota.cli.commands.jobs.filters import (
     resolve_id,
     search_of,
 )
+from rota.cli.commands.jobs.from_step import confirm_from_step, preview_from_step
 from rota.cli.loader.options import app_or_url_options, open_existing_app
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
@@ -75,7 +73,7 @@ def _change_options(command: Callable[..., None]) -> Callable[..., None]:
 @click.option(
     "--stranded", is_flag=True, help="Select the cancelled jobs whose parent has been retried since. Implies --followers."
 )
-@click.option("--from-step", metavar="NAME", help="Run this step of one job and all later steps again. Keep the earlier.")
+@click.option("--from-step", metavar="NAME", help="Run this step and all later steps again. Keep the earlier.")
 @click.option("--keep-signals", is_flag=True, help="With --from-step, keep the signals that the forgotten steps received.")
 @click.option("--fresh", is_flag=True, help="Drop all the jobs' saved steps, so that every step runs again.")
 @click.option(
@@ -102,11 +100,15 @@ def retry(
     Select jobs by id or by filter. A filter without --status matches failed jobs. A job cannot be retried while it is running
     or while another unfinished job has its unique key. Exits with status 1 if a job given by id could not be retried.
 
+    With a filter, --from-step skips the jobs that have not saved the step. From a gather that ended in an error, it repeats
+    only the gathered jobs that did not succeed.
+
     \b
     Examples:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
       rota jobs retry 9f3a61 --followers
       rota jobs retry 9f3a61 --from-step ship
+      rota jobs retry --task shop.tasks.ingest --from-step embed
       rota jobs retry 9f3a61 --set email=ada@example.org
       rota jobs retry --failed-since 2h --followers --task shop.tasks.charge
       rota jobs retry --queue mail --dry-run
@@ -118,10 +120,10 @@ def retry(
         raise click.UsageError("--from-step cannot be combined with --fresh or --keep-steps: pass only one")
     if keep_signals and from_step is None:
         raise click.UsageError("--keep-signals needs --from-step: to start over with the signals, pass the job's first step")
-    if texts or from_step is not None:
+    if texts or (from_step is not None and options["ids"]):
         _retry_one(ctx, texts, fresh or (False if keep_steps else None), from_step, keep_signals, **options)
     else:
-        _change(ctx, Change(Transition.RETRY, fresh=fresh), **options)
+        _change(ctx, Change(Transition.RETRY, fresh=fresh, from_step=from_step, keep_signals=keep_signals), **options)
 
 
 def _retry_one(
@@ -139,7 +141,9 @@ def _retry_one(
 ) -> None:
     """Retry a job with other arguments, from a step, or both."""
     if len(ids) != 1 or any(given_filters(ctx).values()) or options["stranded"] or options["before"]:
-        raise click.UsageError(f"{'--set' if texts else '--from-step'} changes one job: pass its id, and no filter")
+        raise click.UsageError(
+            "--set changes one job: pass its id, and no filter" if texts else "--from-step takes either one id or a filter"
+        )
     values = {name: value for name, equals, value in (text.partition("=") for text in texts) if name and equals}
     if len(values) < len(texts):
         raise click.UsageError("--set takes NAME=VALUE, once for each name")
@@ -160,14 +164,19 @@ def _retry_one(
         echo(f"--set {name}= removes the argument {name!r}; for empty text, pass --set '{name}=\"\"'", err=True)
         if not (yes or dry_run):
             confirm(f"Retry job {job.id} without {name!r}?")
+    change = Change(
+        Transition.RETRY,
+        followers=followers,
+        from_step=from_step,
+        keep_signals=keep_signals,
+        shown_step=shown_step,
+        edited=edited is not None,
+    )
     if from_step is not None and dry_run:
-        preview_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals, as_json=as_json)
+        preview_from_step(app, job, change, as_json)
         return
     if from_step is not None and not yes:
-        confirm_from_step(app, job, from_step, followers=followers, keep_signals=keep_signals)
-    change = Change(
-        Transition.RETRY, followers=followers, from_step=from_step, keep_signals=keep_signals, shown_step=shown_step
-    )
+        confirm_from_step(app, job, change)
     if dry_run or edited is None:
         change_by_ids(ctx, app, change, [job.id], dry_run, as_json)
         return
@@ -388,45 +397,3 @@ def _describe_result(transition: Transition, changed: Changed, cause: str | None
         return f"is {changed.before}, so it cannot be edited: {EDIT_FINISHED}"
     why = changed.refusal or "another unfinished job has its unique key"
     return f"is {changed.before} and cannot be {PAST_TENSE[transition]}: {why}"
-
-
-def preview_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool, as_json: bool) -> None:
-    plan, revived = _shown_plan(app, job, step), _followers(app, job, followers)
-    if as_json:
-        counts = {state.value: (state is job.state) + revived * (state is State.CANCELLED) for state in State}
-        parts = {"again": plan.again, "kept": plan.kept}
-        steps = {name: [step_record(each) for each in part] for name, part in parts.items()}
-        signals = {"signals": dict.fromkeys(plan.signals, "kept" if keep_signals else "forgotten")}
-        write_json({"dry_run": True, "jobs": counts, "total": 1 + revived} | steps | signals)
-        return
-    echo(f"{job.id}  would be retried from the step {plan.step!r}{_with(revived)} (is {job.state})")
-    _print_plan(plan, keep_signals, err=False)
-
-
-def confirm_from_step(app: Rota, job: JobRow, step: str, *, followers: bool, keep_signals: bool) -> None:
-    """List what will run again, and ask. Raises `MoveRefused` if the job changes before the answer."""
-    plan, revived = _shown_plan(app, job, step), _followers(app, job, followers)
-    _print_plan(plan, keep_signals, err=True)
-    confirm(f"Retry job {job.id} ({job.task}, {job.state}) from the step {plan.step!r}{_with(revived)}?")
-    retry_plan(app.store, app.get(job.id).row, step).check_current(job.claim, job.state)
-
-
-def _shown_plan(app: Rota, job: JobRow, step: str) -> RetryPlan:
-    return retry_plan(app.store, job, step).without_secrets(shown_steps(app, job))
-
-
-def _followers(app: Rota, job: JobRow, wanted: bool) -> int:
-    return len(cancelled_followers(app.store, [job.id])[1]) if wanted else 0
-
-
-def _with(followers: int) -> str:
-    return f", with {plural(followers, 'follower')}" if followers else ""
-
-
-def _print_plan(plan: RetryPlan, keep_signals: bool, *, err: bool) -> None:
-    if plan.signals and not keep_signals:
-        echo(f"forgets signals: {', '.join(plan.signals)} (pass --keep-signals if they will not be sent again)", err=err)
-    echo("runs again:", err=err)
-    for name, effect in plan.effects(keep_signals):
-        echo(f"  {name}: {effect}", err=err)
-    echo(f"kept: {plan.kept_names() or 'nothing'}", err=err)

@@ -32,6 +32,7 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.search import Search, all_matches, search_scheduled
+from rota.admin.steps.saved_errors import stuck_step
 from rota.admin.steps.shown import ShownSteps
 from rota.admin.steps.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
 from rota.app import Rota
@@ -57,6 +58,7 @@ from rota.codec.text import show as preview
 from rota.model import AttemptRow, JobRow, Link, State, Waiting
 from rota.model.legacy_causes import cancelled_by
 from rota.model.signal_waits import SignalWait
+from rota.rules.explain import retry_command
 from rota.rules.workers.prefetch import is_starting
 from rota.stores.base import Store
 from rota.stores.previews import cut_job, previews
@@ -304,7 +306,9 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     names = worker_labels(app.store, {each.worker for each in attempts if each.worker}, app.store.workers())
     if call is not None:
         shown = replace(shown, progress=call.progress)
-    _print_job(shown, marks.warnings, names, current_time(app), target_arguments(ctx))
+    step = stuck_step(app.store, row)
+    retry = retry_command(row.id, step and shown_steps.name(step)) + target_arguments(ctx)
+    _print_job(shown, marks.warnings, names, current_time(app), retry)
     if lasting is not None:
         _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")
     if call is not None:
@@ -318,7 +322,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         _print_attempt(each, names)
 
 
-def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: int, target: str) -> None:
+def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: int, retry: str) -> None:
     state = styled(row.state, fg=COLOURS[row.state], bold=True)
     cancelling = " (asked to stop)" if row.cancelling else ""
     echo(styled(row.task, bold=True), "  ", state, cancelling)
@@ -363,7 +367,7 @@ def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: 
     if row.reason is not None:
         _print_field("reason", row.reason)
     if row.state is State.FAILED:
-        _print_field("next", f"rota jobs retry {row.id}{target}  (after fixing the cause)")
+        _print_field("next", f"{retry}  (after fixing the cause)")
     if row.progress is not None:
         _print_field("progress", _format_progress(decode_payload(row.progress)))
     _print_arguments(row)
