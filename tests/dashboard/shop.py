@@ -87,6 +87,22 @@ def elements(response: TestResponse) -> list[tuple[str, dict[str, str | None]]]:
     return found
 
 
+def form_of(response: TestResponse) -> dict[str, str]:
+    """Return what a browser would submit, apart from the search box."""
+    form, select = {}, ""
+    for tag, each in elements(response):
+        if tag == "select":
+            select = str(each["name"])
+        elif tag == "option" and select and (select not in form or "selected" in each):
+            form[select] = each.get("value") or ""
+        elif each.get("type") in ("radio", "checkbox") and "checked" not in each:
+            continue
+        elif tag == "input" and each.get("name") not in (None, "q"):
+            form[str(each["name"])] = each.get("value") or ""
+    areas = re.findall(r'<textarea name="([^"]*)"[^>]*>\n?(.*?)</textarea>', response.text, re.DOTALL)
+    return form | {html.unescape(name): re.sub(r"\r?\n", "\r\n", html.unescape(content)) for name, content in areas}
+
+
 def follow(client: Client, response: TestResponse, label: str) -> TestResponse:
     """Follow the link with this text."""
     link = re.search(rf'href="([^"]*)"[^>]*>(?:<svg[^>]*><path[^>]*></svg>)?{label}</a>', response.text)

@@ -11,21 +11,11 @@ from typing import Any
 import pytest
 from werkzeug.test import Client, TestResponse
 
-from dashboard.shop import client_of, elements, post, text
+from dashboard.shop import client_of, form_of, post, text
 from rota import Cron, Job, Limit, Rota, current_job
 from support.app_helpers import states
 
 pytestmark = pytest.mark.slow
-
-
-def form_of(page: TestResponse) -> dict[str, str]:
-    """Return what a browser would submit."""
-    inputs = [each for tag, each in elements(page) if tag == "input" and each.get("name") not in (None, "q")]
-    return {
-        str(each["name"]): each.get("value") or ""
-        for each in inputs
-        if each.get("type") not in ("radio", "checkbox") or "checked" in each
-    }
 
 
 def edit(client: Client, job: Job[Any], steps: str = "", **texts: str) -> TestResponse:

@@ -8,7 +8,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from dashboard.shop import client_of, elements, post, text
+from dashboard.shop import client_of, elements, form_of, post, text
 from rota import Cron, Every, Rota
 from rota.dashboard import Access
 from rota.testing import Clock, drain_through
@@ -29,10 +29,6 @@ def app():
             assert user > 0
 
         yield app
-
-
-def fields(page):
-    return {each["name"]: each.get("value", "") for tag, each in elements(page) if tag == "input" and "name" in each}
 
 
 def test_a_schedule_is_previewed_added_paused_resumed_and_deleted(app, caplog):
@@ -64,7 +60,7 @@ def test_a_schedule_is_previewed_added_paused_resumed_and_deleted(app, caplog):
 def test_invalid_input_keeps_the_form_and_stores_nothing(app, wrong, message):
     page = post(client_of(app), "/schedules/edit", NEW | wrong)
     assert (page.status_code, message in text(page), app.schedules()) == (400, True, [])
-    assert fields(page).items() >= (NEW | wrong).items()
+    assert form_of(page).items() >= (NEW | wrong).items()
 
 
 def test_a_step_that_exceeds_its_field_gets_a_warning(app):
@@ -85,7 +81,7 @@ def test_an_edit_neither_shows_nor_overwrites_a_secret(app):
     app.tasks["digest"].using(expires=60).save_schedule(Every("1h", name=NAME), 7, "hunter2")
     client, [before] = client_of(app), app.schedules()
     form = client.get("/schedules/edit", query_string=KEY)
-    shown = post(client, "/schedules/edit", fields(form) | {"priority": "3"})
+    shown = post(client, "/schedules/edit", form_of(form) | {"priority": "3"})
     [after] = app.schedules()
     assert "hunter2" not in form.text + shown.text
     assert (after.job.args, after.job.expires, after.job.priority) == (before.job.args, before.job.expires, 3)
@@ -125,7 +121,7 @@ def test_a_viewer_changes_nothing(app):
 def test_an_empty_field_follows_the_task_and_an_edit_keeps_that(app):
     client = client_of(app)
     post(client, "/schedules/edit", NEW | {"queue": "", "priority": "0"})
-    form = fields(client.get("/schedules/edit", query_string=KEY))
+    form = form_of(client.get("/schedules/edit", query_string=KEY))
     post(client, "/schedules/edit", form)
     assert app.schedules()[0].inherited == ("queue", "max_attempts", "expires", "fair", "key", "key_until", "replace")
     post(client, "/schedules/edit", form | {"queue": "default", "priority": ""})
@@ -135,13 +131,13 @@ def test_an_empty_field_follows_the_task_and_an_edit_keeps_that(app):
 def test_a_form_is_stale_after_an_edit_but_not_after_a_run(app: Rota) -> None:
     client = client_of(app)
     post(client, "/schedules/edit", NEW)
-    form = fields(client.get("/schedules/edit", query_string=KEY))
+    form = form_of(client.get("/schedules/edit", query_string=KEY))
     drain_through(app, days=2)
     assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"queue": "slow"}))
     for _ in range(2):  # the form that comes back with the refusal is stale too
         refused = post(client, "/schedules/edit", form | {"priority": "5"})
         assert "has changed since this form was opened" in text(refused)
-        form = fields(refused)
+        form = form_of(refused)
     assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 0)]
 
 
@@ -171,3 +167,23 @@ def test_an_unknown_field_is_refused_only_in_a_typed_argument(app: Rota) -> None
     assert "has no field 'flor'" in text(post(client, "/schedules/edit", form | {"new": "1", "name": "other"}))
     assert "has no field 'flor'" in text(post(client, "/schedules/edit", form))
     assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"args": '{"to": {"gone": 1}, "copies": 2}'}))
+
+
+@pytest.mark.parametrize(
+    ("when", "shown"),
+    [("0 9 * * *", "09:00:00 Asia/Tokyo"), ("@every 1d", "09:00:00 Asia/Tokyo"), ("@every 90min", "00:00:00 UTC")],
+)
+def test_a_start_and_an_end_are_in_the_zone_of_the_form(app: Rota, when: str, shown: str) -> None:
+    client = client_of(app)
+    post(client, "/schedules/edit", NEW | {"when": when, "start": "2030-01-31 09:00", "until": "2030-03-01 09:00"})
+    form = form_of(client.get("/schedules/edit", query_string=KEY))
+    assert (form["start"], form["until"]) == (f"2030-01-31 {shown}", f"2030-03-01 {shown}")
+    assert "Edited schedule" in text(post(client, "/schedules/edit", form))
+    assert app.schedules()[0].cron.endswith("from 2030-01-31T00:00:00+00:00 until 2030-03-01T00:00:00+00:00")
+
+
+def test_a_start_in_a_repeated_hour_needs_and_keeps_its_offset(app: Rota) -> None:
+    client, form = client_of(app), NEW | {"zone": "Europe/Berlin"}
+    assert "skipped or repeated" in text(post(client, "/schedules/edit", form | {"start": "2030-10-27 02:30"}))
+    post(client, "/schedules/edit", form | {"start": "2030-10-27 02:30+01:00"})
+    assert form_of(client.get("/schedules/edit", query_string=KEY))["start"] == "2030-10-27 02:30:00+01:00"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dashboard.shop import client_of, elements, follow, post, text
+from dashboard.shop import client_of, elements, follow, form_of, post, text
 from rota import Rota
 from support.imports import Imports
 from support.orders import Orders
@@ -23,9 +23,8 @@ def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders) -> 
     refused = post(client, "/jobs/signal", form)
     assert (refused.status_code, job.steps()[-1].pending) == (400, True)
     assert "expected `object`, got `str`" in text(refused)
-    assert {"value": '"<b>"', "force": "1"}.items() <= {
-        each.get("name"): each.get("value") for _, each in elements(refused)
-    }.items()
+    assert form_of(refused)["value"] == '"<b>"'
+    assert ("force", "1") in [(each.get("name"), each.get("value")) for _, each in elements(refused)]
     assert "Sent the signal" in text(post(client, "/jobs/signal", form | {"force": "1"}))
 
 

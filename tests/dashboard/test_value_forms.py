@@ -41,6 +41,7 @@ def hidden(response):
         (bool, ["true", "false"], {"value": "True"}, True),
         (Literal["ship", "hold"] | None, ['"hold"', '"ship"', "null"], {"value": '"ship"'}, "ship"),
         (str, [], {"text": 'a "b"'}, 'a "b"'),
+        (str, [], {"text": "a\r\nb"}, "a\nb"),
         (Review, [], {"value.approved": "true", "text.by": "7", "cell:int?.stars": "", "optional.note": ""}, Review(True, "7")),
         (Level, ["1", "2"], {"value": "2"}, Level.HIGH),
         (str | None, [], {"cell:None|str": "by hand"}, "by hand"),
@@ -56,7 +57,7 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
     memory.drain()
     form = client.get(f"{path}?id={job.id}")
     assert [value for _, value in controls(form, "button")] == buttons
-    assert entered.keys() <= {name for tag in ("button", "input", "select") for name, _ in controls(form, tag)}
+    assert entered.keys() <= {name for tag in ("button", "input", "select", "textarea") for name, _ in controls(form, tag)}
     post(client, path, hidden(form) | entered)
     memory.drain()
     assert got == [value]

@@ -51,12 +51,16 @@ new = client.post("/öps/rota/jobs/new", {"task": task, **dict.fromkeys(names, "
 assert client.post("/öps/rota/jobs/arguments", {"id": result.id, "claim": 0, names[0]: "40"}).status_code == 303
 app.drain()
 print([add.get_result(id).return_value for id in (new, result.id)])
+
+client.logout()
+for page in ("http://bakery.example.com/%C3%B6ps/rota/jobs?state=failed", "http://other.example/"):
+    print(client.post("/öps/rota/jobs/change", headers={"referer": page}).url.partition("/rota/")[2])
 """
 
 
 def test_an_action_works_through_djangos_test_client(tmp_path: Path) -> None:
     output = python(tmp_path, "-c", TEST_CLIENT, DATABASES={"default": sqlite(tmp_path)}, **WITH_ADMIN)
-    assert output.startswith("303 FAILED\n[8, 42]\n")
+    assert output.startswith("303 FAILED\n[8, 42]\njobs%3Fstate%3Dfailed\njobs/change\n")
     assert "user 'admin'" in output
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import inspect
-from collections.abc import Awaitable, Callable, Iterable, Mapping
+from collections.abc import Awaitable, Callable, Collection, Iterable, Mapping
 from datetime import timedelta
 from functools import cached_property
 from pathlib import Path
@@ -11,7 +11,7 @@ from typing import Any, cast
 from wsgiref.types import StartResponse, WSGIEnvironment
 
 from a2wsgi import WSGIMiddleware
-from werkzeug.exceptions import Forbidden, HTTPException, NotFound
+from werkzeug.exceptions import Forbidden, HTTPException, NotFound, RequestEntityTooLarge
 from werkzeug.utils import redirect, send_from_directory
 from werkzeug.wrappers import Request, Response
 
@@ -24,7 +24,7 @@ from rota.app.named_stores import checked_stores
 from rota.dashboard import security
 from rota.dashboard.access import Authorize, access_of
 from rota.dashboard.page import BasePage, Options, Page, Site, StoresPage, log
-from rota.dashboard.routes import ROUTES, STORES_ROUTES
+from rota.dashboard.routes import FORMS_WITHOUT_STORE, ROUTES, STORES_ROUTES, is_bare_action
 from rota.dashboard.urls import relative_root, store_path
 from rota.dashboard.views import jobs, metrics, stores
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
@@ -123,10 +123,13 @@ class Dashboard:
 
     def __call__(self, environ: WSGIEnvironment, start_response: StartResponse) -> Iterable[bytes]:
         request = Request(environ, populate_request=False)
-        request.max_content_length = 100_000
+        request.max_content_length = request.max_form_memory_size = security.MAX_FORM_SIZE
         page = self._page(request)
         try:
             response = self._respond(page)
+        except RequestEntityTooLarge:
+            limit = f"{security.MAX_FORM_SIZE // 10**6} MB"
+            response = page.error(413, "The form is too large", f"Nothing was changed. Go back, and send less than {limit}.")
         except HTTPException as error:
             response = page.error(error.code or 500, error.name.capitalize(), error.description or "")
             response.headers.extend((name, value) for name, value in error.get_headers() if name != "Content-Type")
@@ -155,12 +158,15 @@ class Dashboard:
         security.check_host(request, self._hosts)
         decision = self._authorize(request)
         if isinstance(decision, Response):
-            return decision
+            return _back_to_form(request, decision, self._origins)
         page.access = access_of(decision)
         if not request.environ.get("PATH_INFO") and request.script_root:
             return redirect(relative_root(request), 303)
         if not page.path:
             return redirect(page.url(), 303)
+        if isinstance(page, Page) and request.method == "GET" and is_bare_action(page.path, request.query_string):
+            section = page.path.split("/")[1]
+            return page.redirect(section, "Nothing was changed, because no form was sent. Try again.", succeeded=False)
         view, arguments = (ROUTES if isinstance(page, Page) else STORES_ROUTES).bind("").match(page.path, request.method)
         if request.method not in ("GET", "HEAD"):
             security.check_same_origin(request, self._origins)
@@ -176,7 +182,27 @@ class Dashboard:
             return cast(Response, view(page, **arguments))
         except RotaError as error:
             status, heading = next((status, heading) for kind, status, heading in _ERRORS if isinstance(error, kind))
-            return page.error(status, heading, str(error))
+            if not (isinstance(error, StoreError) and isinstance(page, Page) and request.method == "POST"):
+                return page.error(status, heading, str(error))
+            if view in FORMS_WITHOUT_STORE:
+                return FORMS_WITHOUT_STORE[view](page, f"{heading}: {error}", status)
+            return page.render(
+                "error.html", live=False, status=status, code=status, heading=heading, message=str(error), again=True
+            )
+
+
+def _back_to_form(request: Request, decision: Response, trusted: Collection[str]) -> Response:
+    """Send a user whose action is redirected to a login back to the action's page, or else return the `decision`.
+
+    That page is redirected in turn, so the login returns to it, and not to an address that only takes forms.
+    """
+    if request.method != "POST" or decision.status_code not in (302, 303, 307) or not request.referrer:
+        return decision
+    try:
+        security.check_same_origin(request, trusted)
+    except Forbidden:
+        return decision
+    return redirect(request.referrer, 303)
 
 
 def _static_file(request: Request) -> Response:

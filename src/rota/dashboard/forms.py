@@ -112,6 +112,11 @@ def edit(values: Mapping[str, str]) -> Edit:
     return edit_of(queue, priority, None, run_at)
 
 
+def typed_text(text: str) -> str:
+    """Return a field's text as it was typed. Browsers send each line break as CRLF."""
+    return text.replace("\r\n", "\n")
+
+
 def integer(values: Mapping[str, str], name: str) -> int | None:
     text = values.get(name, "").strip()
     if text and not re.fullmatch(r"[+-]?[0-9]{1,18}", text):

@@ -76,3 +76,13 @@ STORES_ROUTES = Map(
     merge_slashes=False,
 )
 """The pages about all of several stores. Each store has the `ROUTES` below its own root."""
+
+FORMS_WITHOUT_STORE = {arguments.new: arguments.new_form, schedules.save: schedules.refused_form}
+"""For an action, the function that shows its form again after a store error."""
+
+_ACTIONS = {rule.rule for rule in ROUTES.iter_rules() if "POST" in (rule.methods or ())} - {"/jobs/new", "/schedules/edit"}
+
+
+def is_bare_action(path: str, query: bytes) -> bool:
+    """Return whether an address means nothing without a form's fields. A login in front of the dashboard may return to one."""
+    return path in _ACTIONS and not query

@@ -11,6 +11,9 @@ from werkzeug.wrappers import Request
 
 from rota.errors import ConfigError
 
+MAX_FORM_SIZE = 10_000_000
+"""In bytes as they are sent, where a CJK character takes nine."""
+
 HEADERS = {
     "Content-Security-Policy": (
         "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; font-src 'self'; connect-src 'self'; "

@@ -15,6 +15,7 @@ from waitress import wasyncore
 from waitress.server import create_server
 from werkzeug.wrappers import Response
 
+from rota.dashboard.security import MAX_FORM_SIZE
 from rota.errors import ConfigError
 
 _THREADS_PER_STORE = 6
@@ -57,7 +58,7 @@ def serving(dashboard: WSGIApplication, host: str = "127.0.0.1", port: int = 0, 
         threads=_THREADS_PER_STORE * stores,
         ident="rota",
         clear_untrusted_proxy_headers=False,
-        max_request_body_size=1_000_000,
+        max_request_body_size=2 * MAX_FORM_SIZE,  # up to this size, the dashboard explains the refusal
     )
     thread = Thread(target=server.run, name="rota-dashboard", daemon=True)
     thread.start()

@@ -13,11 +13,13 @@ from msgspec import Struct
 from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.row_fields import Field
 from rota.codec.cells.values import CellType, Spelling
-from rota.codec.shapes import SCALARS, Shape
+from rota.codec.shapes import SCALARS, Shape, outline, shortened
 from rota.codec.signal_types import SignalType
 from rota.codec.untyped import raw_json
+from rota.dashboard.forms import typed_text
 from rota.errors import ArgumentsError
 
+MAX_OUTLINE = 1_000
 _MAX_BUTTONS = 6
 _CELL = "cell:"
 """Begins the name of a field that is read like a cell. Its types follow, and a question mark if it may be left out."""
@@ -35,6 +37,8 @@ class Input(Struct, frozen=True):
     choices: list[tuple[str, str]] = []
     """The JSON and the label of each possible value."""
     required: bool = False
+    is_short: bool = False
+    """Whether its value never has a line break."""
 
 
 class ValueForm(Struct, frozen=True):
@@ -48,7 +52,7 @@ class ValueForm(Struct, frozen=True):
 
 def form_for(expected: SignalType | None, *, as_json: bool = False) -> ValueForm:
     shape = Shape() if expected is None or as_json else expected.shape
-    if 0 < len(choices := _choices(shape)) <= _MAX_BUTTONS:
+    if 0 < len(choices := choices_of(shape)) <= _MAX_BUTTONS:
         return ValueForm(buttons=choices)
     if shape.kind == "object":
         inputs = [_input(field, f".{name}", name, name not in shape.optional) for name, field in shape.fields.items()]
@@ -61,8 +65,9 @@ def form_for(expected: SignalType | None, *, as_json: bool = False) -> ValueForm
 def read_value(form: Mapping[str, str]) -> str:
     """Return the submitted value as JSON. Raises `ArgumentsError` if a field cannot be read."""
     values = {}
-    for field, text in form.items():
+    for field, sent in form.items():
         kind, _, name = field.partition(".")
+        text = typed_text(sent)
         if kind == "value" and text.strip():
             values[name] = bytes(raw_json(_json(text))).decode() if "object" in form else _json(text)
         elif kind == "text" or (kind == "optional" and text):
@@ -98,18 +103,21 @@ def _scalars(shape: Shape) -> list[str]:
 
 def _input(shape: Shape, suffix: str, label: str, required: bool) -> Input:
     optional = "" if required else ", optional"
-    if choices := _choices(shape):
+    if choices := choices_of(shape):
         return Input(f"value{suffix}", label, optional.removeprefix(", "), choices, required)
     if not (kinds := _scalars(shape)):
-        return Input(f"value{suffix}", label, "JSON" + optional, required=required)
+        described = "" if shape.kind == "any" else f": {shortened(outline(shape), MAX_OUTLINE)}"
+        return Input(f"value{suffix}", label, f"JSON{described}{optional}", required=required)
     hint = " or ".join(kind for kind in kinds if kind != "None") + (", optional" if "None" in kinds else optional)
     if kinds == ["str"] or (not required and {*kinds} == {"str", "None"}):
         return Input(("text" if required else "optional") + suffix, label, hint)
     name = _CELL + "|".join(kinds) + ("" if required else "?")
-    return Input(name + suffix, label, hint, required=required and {"str", "None"}.isdisjoint(kinds))
+    return Input(
+        name + suffix, label, hint, required=required and {"str", "None"}.isdisjoint(kinds), is_short="str" not in kinds
+    )
 
 
-def _choices(shape: Shape) -> list[tuple[str, str]]:
+def choices_of(shape: Shape) -> list[tuple[str, str]]:
     """Return every value of a type, unless it has too many to list."""
     match shape.kind:
         case "bool":
@@ -119,6 +127,6 @@ def _choices(shape: Shape) -> list[tuple[str, str]]:
         case "enum":
             labels = shape.names or [str(value) or '""' for value in shape.values]
             return [(json.dumps(value, ensure_ascii=False), label) for value, label in zip(shape.values, labels, strict=False)]
-        case "union" if all(parts := [_choices(part) for part in shape.parts]):
+        case "union" if all(parts := [choices_of(part) for part in shape.parts]):
             return sorted((choice for part in parts for choice in part), key=lambda choice: choice[0] == "null")
     return []

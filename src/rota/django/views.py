@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from http import HTTPStatus
 from typing import TYPE_CHECKING, Any, Literal
+from urllib.parse import urlsplit
 
 from django.apps import apps
 from django.conf import global_settings, settings
@@ -16,6 +17,7 @@ from django.core.exceptions import ImproperlyConfigured, PermissionDenied
 from django.db import connections, transaction
 from django.http import HttpResponse
 from django.urls import NoReverseMatch, is_valid_path, reverse
+from django.utils.http import url_has_allowed_host_and_scheme
 from django.views.decorators.csrf import csrf_exempt
 
 from rota.django import names
@@ -109,7 +111,11 @@ def _redirect_to_login(request: Any) -> Any:
         beside = is_valid_path(settings.LOGIN_URL.replace("login", "no-such-page"), getattr(request, "urlconf", None))
         if not found or (beside and beside.func is found.func):
             login_url = _url_of("admin:login") or _url_of("wagtailadmin_login")
-    return redirect_to_login(request.get_full_path(), login_url)
+    # After an action, the login returns to the action's page, because the form is not sent again.
+    page = request.headers.get("Referer", "") if request.method == "POST" else ""
+    if not url_has_allowed_host_and_scheme(page, request.get_host()):
+        page = request.get_full_path()
+    return redirect_to_login(urlsplit(page)._replace(scheme="", netloc="").geturl(), login_url)
 
 
 def _default_alias() -> str:

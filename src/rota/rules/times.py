@@ -31,10 +31,10 @@ _TIME = (  # compiled on first use
 _EXAMPLE = "write 2030-01-31T09:00+01:00 or 2030-01-31 09:00 Europe/Berlin"
 
 
-def time_of(when: datetime | str, name: str) -> datetime:
+def time_of(when: datetime | str, name: str, default_zone: tzinfo | None = None) -> datetime:
     """Return a time that may be given as text. Raises `ConfigError`, naming the argument `name`."""
     try:
-        return parse_time(when) if isinstance(when, str) else when
+        return parse_time(when, default_zone) if isinstance(when, str) else when
     except ConfigError as error:
         raise ConfigError(f"{name}={error}") from None
 
@@ -92,7 +92,21 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
         raise ConfigError(
             f"{brief(text)} has no time zone: end it with an offset such as +01:00, a name such as Europe/Berlin, or Z for UTC"
         )
-    return moment.replace(tzinfo=default_zone)
+    return _unambiguous(moment.replace(tzinfo=default_zone), text)
+
+
+def time_text(at: Micros, zone: str) -> str:
+    """Write a time in a named zone, as `parse_time` reads it. It has an offset only where the name leaves a doubt.
+
+    >>> time_text(0, "Asia/Tokyo")
+    '1970-01-01 09:00:00 Asia/Tokyo'
+    """
+    moment = in_zone(at, zone)
+    text = f"{moment.replace(tzinfo=None)} {zone}"
+    with suppress(ConfigError):
+        if parse_time(text).utcoffset() == moment.utcoffset():
+            return text
+    return str(moment)
 
 
 def zone_name(zone: str | tzinfo) -> str:
@@ -177,7 +191,10 @@ def _padded(clock: str) -> str:
 def _in_zone(moment: datetime, name: str, text: str) -> datetime:
     if not _is_full_name(name):  # in summer, people who write EST or CET mean either
         raise ConfigError(f"{brief(text)} ends in {name!r}, which is not an offset or a time zone's full name: {_EXAMPLE}")
-    local = moment.replace(tzinfo=load_zone(zone_name(name)) if "/" in name else UTC)
+    return _unambiguous(moment.replace(tzinfo=load_zone(zone_name(name)) if "/" in name else UTC), text)
+
+
+def _unambiguous(local: datetime, text: str) -> datetime:
     if local.utcoffset() != local.replace(fold=1).utcoffset():
         raise ConfigError(f"{brief(text)} is skipped or repeated when the clocks change: give an offset such as +01:00")
     return local

@@ -14,6 +14,7 @@ from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app.schedules import ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
 from rota.dashboard import forms
+from rota.dashboard.argument_form import outline_of
 from rota.dashboard.page import Page
 from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
@@ -21,6 +22,7 @@ from rota.model import StoredSchedule
 from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.text import local_time, timing_warning
+from rota.rules.times import time_text, timestamp_of
 from rota.tasks.redaction.values import REDACTED
 
 _PAGE_SIZE = 50
@@ -77,14 +79,18 @@ def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
     return {
         "when": when.partition(" in ")[0],
         "zone": "" if when.startswith("@every") and schedule.zone == "UTC" else schedule.zone,
-        "start": start or "",
-        "until": until or "",
+        "start": _in_own_zone(start, schedule.zone),
+        "until": _in_own_zone(until, schedule.zone),
         "catch_up": f"{(schedule.catch_up or 0) / SECOND:.12g}s",
         "args": job.args if is_public else "",
         "queue": "" if "queue" in schedule.inherited else job.queue,
         "priority": "" if "priority" in schedule.inherited else str(job.priority),
         "key": "" if "key" in schedule.inherited else page.secrets(job).key(job.key) or "",
     }
+
+
+def _in_own_zone(time: str | None, zone: str) -> str:
+    return "" if time is None else time_text(timestamp_of(time, "time"), zone)
 
 
 def save(page: Page) -> Response:
@@ -104,8 +110,13 @@ def save(page: Page) -> Response:
             return _render_form(page, values, preview=listed_stored(stored, page.now))
         change.apply()
     except (ConfigError, ArgumentsError) as error:
-        return _render_form(page, values, problem=str(error))
+        return refused_form(page, str(error), 400)
     return _done(page, "add" if new else "edit", "added" if new else "edited", task, name)
+
+
+def refused_form(page: Page, problem: str, status: int) -> Response:
+    """Show the submitted form again. It reads the store only for invalid input, which has status 400."""
+    return _render_form(page, page.request.form, problem, status)
 
 
 def pause(page: Page) -> Response:
@@ -166,15 +177,16 @@ def _done(page: Page, action: str, verb: str, task: str, name: str, target: str 
 
 
 def _render_form(
-    page: Page, values: Mapping[str, str], problem: str | None = None, preview: Schedule | None = None
+    page: Page, values: Mapping[str, str], problem: str | None = None, status: int = 200, preview: Schedule | None = None
 ) -> Response:
-    tasks = sorted(page.declared_tasks)
+    tasks = sorted(page.declared_tasks if status in (200, 400) else page.app.tasks)
     return page.render(
         "schedule_form.html",
         live=False,
-        status=200 if problem is None else 400,
+        status=status,
         fields=values,
         tasks=tasks,
+        outline=outline_of(page.app.tasks.get(values.get("task", ""))),
         problem=problem,
         preview=preview,
         warning=preview and timing_warning(preview.cron),
@@ -208,9 +220,11 @@ def _arguments(text: str) -> str:
     check_typed(text)
     try:
         found = msgspec.json.decode(text, type=dict[str, msgspec.Raw] | list[msgspec.Raw])
+    except msgspec.ValidationError:
+        raise ConfigError('the arguments are a single value: enter a JSON object such as {"user_id": 7}, or a list') from None
     except (msgspec.MsgspecError, ValueError, RecursionError) as error:
         raise ConfigError(
-            f'the arguments are invalid ({error}): enter a JSON object such as {{"user_id": 7}}, or a list'
+            f'the arguments are invalid JSON ({error}): enter a JSON object such as {{"user_id": 7}}, or a list'
         ) from None
     payload = msgspec.json.encode({"*": found} if isinstance(found, list) else found)
     return msgspec.json.format(payload, indent=-1).decode()

@@ -60,7 +60,7 @@ def choose_slots(concurrency: SlotsOption, choice: QueueChoice) -> tuple[int, di
     given = slots_by_queue(concurrency)
     if not _is_count(total := given[None]):
         raise ConfigError(f"concurrency={brief(total)}: must be an integer of at least 1")
-    by_queue = {check_name("queue", queue): slots for queue, slots in given.items() if queue is not None}
+    by_queue = {name if name == "*" else check_name("queue", name): slots for name, slots in given.items() if name is not None}
     for queue, slots in by_queue.items():
         if queue == "*":
             problem = "name one queue; the worker's own slots are a plain number, or have the key None"

@@ -28,7 +28,7 @@ from rota.rules.schedules.runs import (
     resumed,
     retimed,
 )
-from rota.rules.times import zone_name
+from rota.rules.times import load_zone, time_of, zone_name
 
 
 class ScheduleForm(Struct, frozen=True, kw_only=True):
@@ -37,6 +37,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     when: str | None = None
     """A cron expression, or `@every` and an interval."""
     zone: str | None = None
+    """Also the zone of a `start` or `until` that has none."""
     start: str | None = None
     """An empty string removes it, as it does `until`."""
     until: str | None = None
@@ -58,17 +59,24 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
         start = start or (old_start if self.start is None else self.start)
         until = until or (old_until if self.until is None else self.until)
         catch_up = self.catch_up if self.catch_up is not None else 3600 if old is None else old.catch_up / SECOND
-        options: dict[str, Any] = {"name": name, "catch_up": catch_up, "start": start or None, "until": until or None}
         zone = "UTC" if old is None else old.state.zone
         if self.zone is not None:
             zone = zone_name(self.zone)
-        if (every := interval_and_zone(when)) is None:
-            return Cron(when, zone=zone, **options)
-        if self.when is not None:
-            if when.rstrip().endswith(every[1]):  # the expression names its zone
+        every = interval_and_zone(when)
+        names_zone = every is not None and when.rstrip().endswith(every[1])
+        if every is not None and self.when is not None:
+            if names_zone:
                 zone = every[1]
             elif self.zone is None and not (start and Every(every[0]).interval % DAY == 0):
                 zone = "UTC"
+        local = load_zone(zone) if self.zone is not None or (names_zone and self.when is not None) else None
+        bounds = {option: time_of(text, option, local) for option, text in (("start", start), ("until", until)) if text}
+        options: dict[str, Any] = {"name": name, "catch_up": catch_up} | {option: str(at) for option, at in bounds.items()}
+        if every is None:
+            return Cron(when, zone=zone, **options)
+        bounds_use_zone = any(at.tzinfo is local for at in bounds.values())
+        if bounds_use_zone and not names_zone and Every(every[0]).interval % DAY:
+            zone = "UTC"  # elapsed time has no zone
         return Every(every[0], zone=zone, **options)
 
     def job(self, old: NewJob) -> NewJob:
