@@ -95,7 +95,7 @@ bench-all: $(INSTALLED) ## the same, and all other measures
 	@$(BIN)/python -m bench --all
 
 clean: ## remove what was made here, .venv included
-	rm -rf .venv .bench .pgbouncer .prometheus .chromium .redis .celery .django .python .wine .postgres build dist site .cache $(MERMAID) .pytest_cache .mypy_cache .ruff_cache .hypothesis .import_linter_cache
+	rm -rf .venv .bench .pgbouncer .prometheus .nginx .chromium .redis .celery .django .python .wine .postgres build dist site .cache $(MERMAID) .pytest_cache .mypy_cache .ruff_cache .hypothesis .import_linter_cache
 	find . -name __pycache__ -prune -exec rm -rf {} +
 
 # The site serves its own copy of Mermaid, in the major version that the theme expects.
