@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import html
+import re
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from examples.guestbook.accounts import TRIES
+from examples.guestbook.pages.entries import REPEAT
 
 from .conftest import ADA, MakeSite, Site, path_in, shown, text_of
 
@@ -34,6 +38,42 @@ def test_a_signed_in_account_writes_nothing_until_it_is_confirmed(site: Site) ->
     assert "The letter is on its way" in shown(ada.send("/confirm", on="/"))
     ada.send(path_in(site.letters()[1]), password=ADA["password"])
     assert "in the guestbook" in shown(ada.send("/", text="Now I can"))
+
+
+def test_a_double_click_stores_an_entry_once(any_site: Site) -> None:
+    ada = any_site.ada()
+    with ThreadPoolExecutor(4) as clicks:
+        list(clicks.map(lambda _: ada.send("/", text="Knock"), range(4)))
+    assert ada.see("/").count("Knock") == 1
+    any_site.clock.ahead += REPEAT
+    assert shown(ada.send("/", text="Knock")).count("Knock") == 2
+
+
+def test_an_entry_is_kept_while_its_author_signs_in_again(site: Site) -> None:
+    ada, entry = site.ada(), 'A "long"\nentry'
+    ada.client.delete_cookie(site.web.config["SESSION_COOKIE_NAME"])
+    page = ada.client.post("/", data={"text": entry})
+    for password in ("a wrong one", ADA["password"]):
+        hidden = re.findall(r'(?:name="(\w+)" type="hidden"|type="hidden" name="(\w+)") value="([^"]*)"', page.text)
+        form = {first or second: html.unescape(value) for first, second, value in hidden}
+        page = ada.client.post("/sign-in", data=form | {"email": ADA["email"], "password": password})
+    assert f"{entry}</textarea>" in html.unescape(page.text)
+    assert "Nobody has written yet" in shown(page)
+
+
+def test_an_entry_that_is_sent_too_often_is_shown_with_the_refusal(make_site: MakeSite) -> None:
+    ada = make_site(form_limit=1).ada()
+    pages = [ada.send("/", text=f"Entry {number}") for number in range(3)]
+    number, refused = next(each for each in enumerate(pages) if each[1].status_code == 429)
+    assert f"Entry {number}" in shown(refused)
+
+
+def test_a_reset_link_signs_out_no_other_account(site: Site) -> None:
+    ada, bo = site.ada(), ADA | {"email": "bo@example.org"}
+    site.visitor().send("/sign-up", **bo)
+    ada.send("/resets", email=bo["email"])
+    assert "Sign in with it" in shown(ada.send(path_in(site.letter(), "resets"), password=NEW))
+    assert "Write in it" in ada.see("/")
 
 
 def test_signing_out_ends_the_session(site: Site) -> None:

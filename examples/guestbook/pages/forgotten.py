@@ -6,7 +6,7 @@ from flask import Blueprint, flash, redirect, render_template, url_for
 from werkzeug import Response
 
 from .. import accounts, forms, passwords
-from ..here import database, guestbook, noted, paced, see_out
+from ..here import database, guestbook, noted, paced
 
 pages = Blueprint("forgotten", __name__)
 
@@ -41,6 +41,5 @@ def reset(token: str) -> str | Response | tuple[str, int]:
     if digest is None:
         return render_template("reset.html", form=form), 422 if form.errors else 200
     accounts.reset(database(), book.letters, account, digest=digest, now=book.now())
-    see_out()
     flash("You have another password. Sign in with it.")
     return redirect(url_for("sign_in.sign_in"), 303)
