@@ -143,9 +143,9 @@ def test_a_double_click_enqueues_one_job(page: Page, memory: Rota) -> None:
     with served(memory) as url:
         page.goto(f"{url}/jobs/new?task=refund")
         # After status 204 the browser stays on the form, as it does while a response is on its way.
-        page.route("**/jobs/new", lambda route: route.fulfill(response=route.fetch(max_redirects=0), status=204))
+        page.route("**/jobs/new?*", lambda route: route.fulfill(response=route.fetch(max_redirects=0), status=204))
         page.evaluate("sent = []; addEventListener('submit', (event) => sent.push(!event.defaultPrevented))")
-        with page.expect_response("**/jobs/new"):
+        with page.expect_response("**/jobs/new?*"):
             click(page, "Enqueue job")
         click(page, "Enqueue job")
         assert (page.evaluate("sent"), len(memory.jobs())) == ([True, False], 1)
