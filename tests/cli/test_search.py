@@ -38,6 +38,13 @@ def test_a_search_lists_and_changes_the_same_jobs(app: Rota) -> None:
     assert states(*jobs) == ["cancelled", "queued"]
 
 
+def test_an_empty_search_names_its_unmatched_term_and_proposes_others(app: Rota) -> None:
+    app.send("ship", order_id=4711)
+    result = run(app, "jobs", "--search", "Order #4711")
+    assert result.stdout == "no matching jobs\n"
+    assert result.stderr == "rota: no job matches '#4711'\nrota: try --search 'Order 4711' or --search Order\n"
+
+
 def test_failing_jobs_are_retried_with_their_followers(app: Rota) -> None:
     charge = app.task(name="charge", retry=600)(lambda: 1 / 0)
     retrying, failed, later = charge.enqueue(), charge.using(max_attempts=1).enqueue(), charge.using(delay="1d").enqueue()

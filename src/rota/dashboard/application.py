@@ -176,7 +176,7 @@ class Dashboard:
             if isinstance(page, Page) and page.store_name:
                 if view is metrics.scrape:  # one endpoint serves all stores
                     raise NotFound
-                if view is jobs.index and (elsewhere := stores.find_elsewhere(page)):
+                if view is jobs.index and (elsewhere := stores.find_elsewhere(page, self._sites)):
                     return elsewhere
                 stores.require_available(page)
             return cast(Response, view(page, **arguments))

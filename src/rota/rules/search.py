@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from itertools import zip_longest
 from typing import Any
@@ -17,6 +17,7 @@ from rota.model import JobRow
 from rota.rules.error_groups import error_text
 
 MAX_LENGTH = 2_000
+_MAX_OFFERS = 4
 _STRING = r""""(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'"""
 _TERM = re.compile(
     rf"""(?:\{{?["'](?P<key>[\w.-]+)["']:\s*|(?P<name>[^\W\d][\w.-]*)\s?=\s?|(?P<spaced>[a-z_]+): (?!\S*…))"""
@@ -27,6 +28,7 @@ _ID = re.compile(r"""(?:(\w+)["']?\s?[=:]\s?["']?)?\b([0-9a-f]{8}(?:-[0-9a-f]{4}
 _ID_SUFFIX = re.compile(r"\[[0-9a-f-]{6,36}]|(?![0-9]+$)[0-9a-f-]{6,36}")
 """Digits alone need a log line's brackets: an order number must not select a job whose id happens to end in it."""
 _LOG_LINE = re.compile(r"""(?:^|(?<!":)(?<!=)\s)\[([0-9a-f]{6})(?:, [^][]*)?]\s*$""")
+_PUNCTUATION = re.compile(r"^\W+|(?<=\w)\W+$|#")
 _FIELDS = {"id": "id", "task": "task", "queue": "queue", "key": "given_key", "sequence": "sequence", "status": "state"}
 
 
@@ -117,6 +119,59 @@ def term_for(name: str, value: str) -> str:
     if not re.fullmatch(r"[^\W\d][\w.-]*", name):
         return quoted
     return f"{name}={value if re.fullmatch(r'[a-z0-9_.@-]+', value) else quoted}"
+
+
+def names_job(query: Query) -> bool:
+    """Return whether a search has a whole id, Rota's or Celery's, or consists of the end of one."""
+    return bool(query.ids) or (len(query.terms) == 1 and may_be_id(query.terms[0]))
+
+
+def typed_terms(text: str) -> list[str]:
+    """Return the terms of a search as they were typed. Each is a valid search by itself.
+
+    >>> typed_terms('Order #4711 to="Ada L"')
+    ['Order', '#4711', 'to="Ada L"']
+    """
+    if line := _LOG_LINE.search(text):
+        return [f"[{line[1]}]"]
+    return list(dict.fromkeys(found[0] for found in _TERM.finditer(text) if found[0].rstrip(",:…") not in ('""', "''")))
+
+
+def without_punctuation(typed: str) -> str:
+    """Return a term without the punctuation around its value. Of a term that has a whole id, return that id.
+
+    >>> [without_punctuation(term) for term in ("#4711", "(ada@example.com).", "order=4711.", "timeout:")]
+    ['4711', 'ada@example.com', 'order=4711', 'timeout:']
+    """
+    if found := _ID.search(typed):
+        return found[2]
+    term = parse_query(typed).terms[0]
+    value = _PUNCTUATION.sub(" ", term.value).strip()
+    if value == term.value:
+        return typed
+    return term_for(term.name, value) if term.name and value else value
+
+
+def looser_queries(terms: Sequence[str], unmatched: Collection[str]) -> list[str]:
+    """Return searches to try when no job matches all `terms`, and none matches any of the `unmatched` ones.
+
+    The first drops the punctuation of the unmatched terms, and those that have none. The second drops them all.
+
+    >>> looser_queries(["Re", "order", "#4711"], {"Re", "#4711"})
+    ['order 4711', 'order']
+    >>> looser_queries(["ada", "4711"], ())
+    ['4711', 'ada']
+    """
+    if unmatched:
+        bare = {term: each for term in unmatched if (each := without_punctuation(term)) != term}
+        options = [
+            [bare.get(term, term) for term in terms if term in bare or term not in unmatched],
+            [term for term in terms if term not in unmatched],
+        ]
+    else:
+        options = [[term for term in terms if term != dropped] for dropped in terms[:_MAX_OFFERS]]
+    queries = (" ".join(filter(None, option)) for option in options)
+    return list(dict.fromkeys(filter(None, queries)))
 
 
 def may_be_id(term: Term) -> bool:

@@ -1,4 +1,4 @@
-"""The pages about all of several stores: their overview, and the search by job id."""
+"""The pages about all of several stores: their overview, and the search in all of them."""
 
 from __future__ import annotations
 
@@ -9,20 +9,23 @@ from dataclasses import dataclass
 from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
 
-from rota._utils.clock import Micros
-from rota.admin import Problem
+from rota._utils.clock import Micros, monotonic
+from rota.admin import Problem, Search, SearchPage, search_jobs
 from rota.admin.several_stores import read_each
 from rota.app import Rota
-from rota.dashboard import forms
-from rota.dashboard.page import BasePage, Page, StoresPage
+from rota.dashboard.page import BasePage, Page, Site, StoresPage
+from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import searched_id
 from rota.dashboard.views.overview import problems_of
 from rota.dashboard.views.queues import queue_rows
 from rota.errors import RotaError, StoreUnavailable
+from rota.rules.search import MAX_LENGTH, looser_queries, names_job, parse_query, typed_terms
 from rota.stores.previews import previews
 
 STORE_TIMEOUT = 3.0
 """Seconds after which a store counts as unavailable."""
+_MATCHES = 10
+"""The most jobs that a search in all stores lists for each."""
 _NO_JOB = "00000000-0000-7000-8000-000000000000"
 
 
@@ -47,23 +50,41 @@ def index(page: StoresPage) -> Response:
 
 
 def search(page: StoresPage, id: str = "") -> Response:
-    """Open a job in the store that has it. Any other search is offered for each store."""
-    text = id or page.request.args.get("q", "")
-    wanted = searched_id({"q": text})
-    holders = _holders(page, page.site.stores, wanted) if wanted else []
-    if len(holders) == 1:
+    """List each store's newest matches. An id that only one job matches opens that job."""
+    text = (id or page.request.args.get("q", "")).strip()
+    is_by_id = names_job(parse_query(text))
+    if (wanted := searched_id({"q": text})) and len(holders := _holders(page, page.site.stores, wanted)) == 1:
         return redirect(page.store_url(holders[0], f"jobs/{wanted}"), 303)
-    status = 200 if holders or not wanted else 503 if page.unsearched else 404
-    return page.render("stores_search.html", live=False, status=status, text=text, id=wanted, holders=holders)
+    found = _matches(page, page.sites, text) if text else {}
+    if is_by_id and (url := _only_job(page, found)):
+        return redirect(url, 303)
+    is_missing = is_by_id and not any(each.jobs or each.truncated for each in found.values())
+    status = 200 if not is_missing else 503 if page.unsearched else 404
+    queries = looser_queries(terms := typed_terms(text), terms)
+    return page.render("stores_search.html", live=False, status=status, text=text, found=found, queries=queries)
 
 
-def find_elsewhere(page: Page) -> Response | None:
-    """Redirect a search for the id of a job that this store lacks to the store that has it."""
-    id = searched_id(forms.filters_of(page.request.args))
-    if id is None or _has_job({page.store_name: page.app}, id)[page.store_name] is True:
+def find_elsewhere(page: Page, sites: Mapping[str, Site]) -> Response | None:
+    """Redirect a search for an id that this store lacks to the stores that have it. The id may be short, or Celery's."""
+    values, own = page.request.args, page.store_name
+    others = {name: site for name, site in sites.items() if name != own}
+    if not others or values.keys() != {"q"} or "Rota-Refresh" in page.request.headers:
         return None
-    holders = _holders(page, {name: app for name, app in page.site.stores.items() if name != page.store_name}, id)
-    return redirect(page.store_url(holders[0], f"jobs/{id}"), 303) if holders else None
+    text = values["q"].strip()
+    if len(text) > MAX_LENGTH or not typed_terms(text) or not names_job(parse_query(text)):  # the list reports invalid ones
+        return None
+    if id := searched_id(values):
+        if _has_job({own: page.app}, id)[own] is True:
+            return None
+        if holders := _holders(page, {name: site.app for name, site in others.items()}, id):
+            return redirect(page.store_url(holders[0], f"jobs/{id}"), 303)
+    found = _matches(page, {own: page.site}, text)
+    if own in found and found[own].jobs:
+        return None
+    found |= _matches(page, others, text)
+    if not any(each.jobs for each in found.values()):
+        return None
+    return redirect(_only_job(page, found) or page.top + local_url("jobs", q=text), 303)
 
 
 def require_available(page: Page) -> None:
@@ -83,6 +104,30 @@ def _row(page: Page) -> StoreRow:
         workers=len(page.live_workers),
         per_minute=sum(queue.per_minute for queue in queues) if page.has_history and page.app._settings.history else None,
     )
+
+
+def _matches(page: BasePage, sites: Mapping[str, Site], text: str) -> dict[str, SearchPage]:
+    """Search each available store for a limited time, and note on the page those that could not be asked."""
+    search, deadline = Search(query=text), monotonic() + STORE_TIMEOUT / 2
+
+    def read(name: str) -> SearchPage:
+        site, found = sites[name], SearchPage([], 0, None)
+        while True:
+            store, limit = previews(site.app.store), _MATCHES - len(found.jobs)
+            step = search_jobs(store, search, limit=limit, before=found.before, now=site.app.now(), redactor=site.redactor)
+            found = SearchPage(found.jobs + step.jobs, found.scanned + step.scanned, step.before, step.truncated)
+            if not found.truncated or monotonic() >= deadline:
+                return found
+
+    results = read_each({name: site.app for name, site in sites.items()}, read, purpose="search", timeout=STORE_TIMEOUT)
+    page.unsearched = [name for name, each in results.items() if isinstance(each, RotaError)]
+    return {name: each for name, each in results.items() if isinstance(each, SearchPage)}
+
+
+def _only_job(page: BasePage, found: Mapping[str, SearchPage]) -> str | None:
+    """Return the link to the only match. A store that was not searched to its end may have another."""
+    urls = [page.store_url(name, f"jobs/{job.id}") for name, each in found.items() for job in each.jobs]
+    return urls[0] if len(urls) == 1 and not any(each.truncated for each in found.values()) else None
 
 
 def _holders(page: BasePage, apps: Mapping[str, Rota], id: str) -> list[str]:

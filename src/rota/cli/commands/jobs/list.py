@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shlex
 from collections import Counter
 from collections.abc import Mapping
 from itertools import islice
@@ -32,6 +33,7 @@ from rota.admin.records import (
     waiting_record,
 )
 from rota.admin.search import Search, all_matches, search_scheduled
+from rota.admin.search_advice import advise
 from rota.admin.steps.saved_errors import stuck_step
 from rota.admin.steps.shown import ShownSteps
 from rota.admin.steps.waits import MAX_WARNINGS, Marks, marks_of, parents_of, steps_of
@@ -163,6 +165,8 @@ def jobs(
         return
     if not rows:
         echo("no matching jobs" if any((*filters.values(), before, next_first)) else "no jobs")
+        if filters["search"] and not before:
+            _print_advice(app, store, search_of(app, filters))
         return
     _print_table(app, rows)
     if next_id is not None and screen_width() is not None:
@@ -181,6 +185,15 @@ def _next_to_run(app: Rota, store: Store, search: Search, limit: int, before: st
         before = page.before
         if not page.truncated:
             return rows, before
+
+
+def _print_advice(app: Rota, store: Store, search: Search) -> None:
+    advice = advise(store, search, now=app.now(), redactor=redactor_of(app))
+    if advice.unmatched:
+        terms = " or ".join(map(shlex.quote, advice.unmatched))
+        echo(f"rota: no {'job' if advice.is_complete else 'recent job'} matches {terms}", err=True)
+    if advice.queries:
+        echo("rota: try " + " or ".join(f"--search {shlex.quote(query)}" for query in advice.queries), err=True)
 
 
 def _print_table(app: Rota, rows: list[JobRow]) -> None:

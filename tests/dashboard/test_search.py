@@ -1,0 +1,85 @@
+"""What a search that finds nothing proposes, and the search in several stores."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from urllib.parse import urljoin
+
+import pytest
+
+from dashboard.shop import client_of, elements, follow, listed, text
+from rota import Rota
+from rota.admin import search
+from rota.model import NewJob
+
+CELERY_ID = "7c9e6679-7425-40de-944b-e07fc1f90ae7"
+JOB_ID = "01900000-0000-7000-8000-000000abc123"
+
+
+@pytest.fixture
+def apps(memory: Rota) -> Iterator[dict[str, Rota]]:
+    with Rota("memory://") as events:
+        yield {"orders": memory, "events": events}
+
+
+@pytest.mark.parametrize(
+    ("query", "unmatched", "offer"),
+    [
+        ("#48214", "#48214", "48214"),
+        ("48214.", "48214.", "48214"),
+        ("Order #48214", "#48214", "Order 48214"),
+        ("Invoice #48214", "Invoice or #48214", "48214"),
+        ("order=48214.", "order=48214.", "order=48214"),
+        ('urgent 48214 ""', "urgent", "48214"),
+    ],
+)
+def test_an_unmatched_term_is_named_and_a_looser_search_finds_the_job(
+    memory: Rota, query: str, unmatched: str, offer: str
+) -> None:
+    client, job = client_of(memory), memory.send("ship", order=48214)
+    response = client.get("/jobs", query_string={"q": query})
+    assert f"No job matches {unmatched}." in text(response)
+    assert listed(follow(client, response, offer)) == [job.id]
+
+
+def test_terms_that_match_different_jobs_are_not_called_unmatched(memory: Rota) -> None:
+    client, jobs = client_of(memory), [memory.send("greet", name) for name in ("Ada", "Grace")]
+    response = client.get("/jobs?q=Ada+Grace")
+    assert "no job matches all of them" in text(response)
+    assert listed(follow(client, response, "Ada")) == [jobs[0].id]
+
+
+def test_the_advice_is_the_same_for_a_right_and_a_wrong_secret(apps: dict[str, Rota]) -> None:
+    apps["events"].task(name="login")(lambda password: None)
+    apps["events"].send("login", "abcdef12")  # only the task's parameters show that this is a secret
+    client = client_of(apps)
+    for path in ("/stores/events/jobs?q={}+nobody", "/stores/events/jobs?q=%23{}", "/stores/orders/jobs?q={}", "/jobs?q={}"):
+        right, wrong = (client.get(path.format(guess)) for guess in ("abcdef12", "abcdef13"))
+        assert (right.status_code, text(right).replace("abcdef12", "abcdef13")) == (wrong.status_code, text(wrong)), path
+
+
+def test_the_top_box_has_no_filters_and_the_list_has_its_own(memory: Rota) -> None:
+    client, job = client_of(memory), memory.send("ship", order=48214)
+    response = client.get("/jobs?state=failed&q=48214")
+    boxes = [each for _, each in elements(response) if each.get("name") == "q"]
+    assert [(each["value"], each.get("form")) for each in boxes] == [("48214", None)] * 2
+    assert listed(follow(client, response, "Search all jobs")) == [job.id]
+
+
+@pytest.mark.parametrize("query", ["abc123", "ship [abc123]", CELERY_ID])
+def test_a_short_id_or_a_celery_id_opens_its_job_from_any_store(apps: dict[str, Rota], query: str) -> None:
+    apps["events"].store.insert([NewJob(JOB_ID, "ship", "default", f'{{"id":"{CELERY_ID}"}}')])
+    client = client_of(apps)
+    for path in ("/jobs", "/stores/orders/jobs"):
+        assert urljoin(path, client.get(path, query_string={"q": query}).location) == f"/stores/events/jobs/{JOB_ID}"
+    assert listed(client.get("/stores/events/jobs", query_string={"q": query})) == [JOB_ID]
+    assert "No jobs match" in text(client.get("/stores/orders/jobs", query_string={"q": query, "stay": 1}))
+
+
+def test_a_search_in_all_stores_lists_the_matches_of_each(apps: dict[str, Rota], monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(search, "MAX_LOADED", 1)  # so that a search takes several steps
+    for app in apps.values():
+        app.named("ship").enqueue_many([(48214,), (148214,), (148214,)])
+    client = client_of(apps)
+    response = follow(client, client.get("/jobs?q=%2348214"), "48214")
+    assert (len(listed(response)), text(response).count("1 job.")) == (2, 2)
