@@ -155,7 +155,7 @@ def test_a_bulk_change_continues_by_itself(page: Page, shop: Shop, url: str, mon
     monkeypatch.setattr(bulk, "STEP_SECONDS", 0)
     shop.app.tasks["greet"].enqueue_many([("spam",)] * 1_200)
     page.goto(f"{url}/jobs")
-    page.get_by_label("Search jobs").fill("spam")
+    page.get_by_label("Search this list").fill("spam")
     click(page, "Search")
     expect(page).to_have_url(f"{url}/jobs?q=spam")
     click(page, "Delete all", "link")
@@ -210,7 +210,8 @@ def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Pa
     box.check()
     position = page.evaluate("scrollY")
     greet.enqueue_many([("newer",)] * 50)
-    expect(page.get_by_role("navigation", name="State")).to_contain_text("All 110")
+    refreshed(page)
+    expect(page.locator("#stale")).to_have_text("Paused while jobs are selected.")
     expect(box).to_be_checked()
     expect(page.get_by_label("Search jobs")).to_have_value("half a wo")
     assert page.evaluate("scrollY") == position > 0

@@ -54,25 +54,38 @@ document.addEventListener("change", ({ target }) => {
   showSelection();
 });
 
-// Whether a refresh would disturb the user. A list with selected jobs stays as it is, so that none of them drops off the page.
-function inUse(node) {
-  if (!(node instanceof Element)) return false;
-  if (node.matches("#selection")) return node.querySelector(`input[name=id]:checked${search ? "" : ", tbody :focus-visible"}`) !== null;
-  return node.matches(".filters, #unfold, .choice, [popover]:popover-open");
+const CONTROLS = "#page :is(a[href], button, input[type=checkbox])";
+
+// Identifies what a link, a button or a checkbox does.
+function purpose(control) {
+  const form = control.matches("button:not([popovertarget])") ? control.form : null;
+  const parts = form ? [control, form, ...all("input[type=hidden]", form)] : [control];
+  const names = ["href", "popovertarget", "action", "formaction", "name", "value"];
+  return JSON.stringify([control.closest("[id]").id, ...parts.map((part) => names.map((name) => part.getAttribute(name)))]);
 }
 
-function update(page) {
-  localizeTimes(page);
-  Idiomorph.morph(byId("page"), page, {
+const findControl = (wanted, root) => all(CONTROLS, root).find((control) => purpose(control) === wanted);
+
+function update(fresh) {
+  const focused = document.querySelector(`${CONTROLS}:focus`);
+  const wanted = focused && purpose(focused);
+  document.title = fresh.title;
+  localizeTimes(fresh);
+  Idiomorph.morph(byId("page"), fresh.getElementById("page"), {
     callbacks: {
-      beforeNodeMorphed(old, fresh) {
-        if (!old.dataset?.chart) return !inUse(old);
-        old.dataset.chart = fresh.dataset.chart;
+      beforeNodeMorphed(old, next) {
+        if (!old.dataset?.chart) return !old.matches?.(".filters, #unfold, .choice");
+        old.dataset.chart = next.dataset.chart;
         return false;
       },
       beforeAttributeUpdated: (name) => name !== "open",
     },
   });
+  // An update reuses elements, so the focused one may now do something else.
+  if (focused && !(focused.matches(":focus") && purpose(focused) === wanted)) {
+    focused.blur();
+    findControl(wanted, document)?.focus({ preventScroll: true });
+  }
   showSelection();
   charts.draw();
 }
@@ -100,8 +113,7 @@ async function continueSearching() {
       const response = await fetch(link.href, { headers: { "Rota-Refresh": "1" }, signal: own.signal });
       const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
       if (!response.ok || !fresh.getElementById("page")) throw new Error(response.statusText);
-      document.title = fresh.title;
-      update(fresh.getElementById("page"));
+      update(fresh);
     }
     byId("stale").textContent = "";
   } catch {
@@ -111,7 +123,7 @@ async function continueSearching() {
 }
 
 document.addEventListener("click", (event) => {
-  // Selecting a job freezes the list, so later matches would be lost.
+  // A further step would clear the selection.
   if (event.target.matches("#stop, #selection input")) stopSearching();
   if (!event.target.matches("[data-continue]")) return;
   event.preventDefault();
@@ -120,45 +132,92 @@ document.addEventListener("click", (event) => {
 });
 
 // On a phone the list of jobs comes first, and its filters and bulk actions appear on request.
-byId("unfold")?.addEventListener("click", ({ currentTarget: button }) => {
-  button.setAttribute("aria-expanded", byId("content").classList.toggle("unfolded"));
+document.addEventListener("click", ({ target }) => {
+  target.closest("#unfold")?.setAttribute("aria-expanded", byId("content").classList.toggle("unfolded"));
 });
 
+const REPLY_TIMEOUT = 10000;
 let live = preferences.get("live") !== "off";
+let problem = ""; // why the last refresh failed
+let pausedWhile = ""; // why the last refresh was not applied
+let timer = null; // null while a refresh is under way
 
-function showStatus(problem = "") {
-  byId("live-label").textContent = !live ? "Paused" : problem ? "Not updating" : "Live";
-  byId("live").classList.toggle("off", !live);
-  byId("live").classList.toggle("stale", problem !== "");
-  if (byId("stale").textContent !== problem) byId("stale").textContent = problem;
+function showStatus() {
+  const message = !live ? "" : problem ? `Not updating: ${problem}.` : pausedWhile ? `Paused while ${pausedWhile}.` : "";
+  const label = live && problem ? "Not updating" : !live || pausedWhile ? "Paused" : "Live";
+  byId("live-label").textContent = label;
+  byId("live").classList.toggle("off", label === "Paused");
+  byId("live").classList.toggle("stale", label === "Not updating");
+  if (byId("stale").textContent !== message) byId("stale").textContent = message;
+}
+
+// Returns what the user is doing that this update would disturb, or "".
+function activity(fresh) {
+  if (document.querySelector("#page :popover-open")) return "a dialog is open";
+  if (document.querySelector("#selection input[name=id]:checked")) return "jobs are selected";
+  if (!getSelection().isCollapsed && getSelection().containsNode(byId("page"), true)) return "text is selected";
+  if (document.querySelector(`${CONTROLS}:active`)) return "a link or button is pressed";
+  const focused = document.querySelector(`${CONTROLS}:focus-visible`);
+  if (focused && !findControl(purpose(focused), fresh)) return "the focus is on a link or button that has changed";
+  return "";
+}
+
+// Applies the current page if it can. Returns false if that page takes no further updates.
+async function fetchUpdate() {
+  const response = await fetch(location.href, { headers: { "Rota-Refresh": "1" }, signal: AbortSignal.timeout(60000) });
+  const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
+  const page = fresh.getElementById("page");
+  if (!response.ok || !page) {
+    problem = page?.querySelector("h1").textContent ?? (response.status >= 500 ? "the dashboard is unreachable" : "reload the page to sign in again");
+    return true;
+  }
+  problem = "";
+  pausedWhile = activity(fresh);
+  if (!live || pausedWhile) return true;
+  // Another page's links are relative to its own address.
+  if (response.redirected) location.reload();
+  else update(fresh);
+  // After an outage, an error page may turn into a form or a confirmation.
+  return fresh.getElementById("live") !== null;
 }
 
 async function refresh() {
+  clearTimeout(timer);
+  timer = null;
   const started = performance.now();
-  if (live && !document.hidden && getSelection().isCollapsed) {
+  let continues = true;
+  if (live && !document.hidden) {
+    const overdue = setTimeout(() => {
+      problem = "the dashboard has not replied yet";
+      showStatus();
+    }, REPLY_TIMEOUT);
     try {
-      const response = await fetch(location.href, { headers: { "Rota-Refresh": "1" }, signal: AbortSignal.timeout(60000) });
-      const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
-      const page = fresh.getElementById("page");
-      if (response.ok && page) {
-        if (live) update(page);
-        document.title = fresh.title;
-        showStatus();
-      } else {
-        showStatus(`Not updating: ${page?.querySelector("h1").textContent ?? "reload the page to sign in again"}.`);
-      }
+      continues = await fetchUpdate();
     } catch {
-      showStatus("Not updating: the dashboard is unreachable.");
+      problem = "the dashboard is unreachable";
     }
+    clearTimeout(overdue);
+    showStatus();
   }
-  // A slow store is asked less often.
-  setTimeout(refresh, Math.max(document.body.dataset.refresh * 1000, Math.min(60000, (performance.now() - started) * 10)));
+  if (continues) {
+    // A slow store is asked less often.
+    timer = setTimeout(refresh, Math.max(document.body.dataset.refresh * 1000, Math.min(60000, (performance.now() - started) * 10)));
+  } else {
+    byId("live").remove();
+    if (byId("stop")) continueSearching();
+  }
 }
 
 byId("live")?.addEventListener("click", () => {
-  live = !live;
+  live = byId("live").classList.contains("off");
   preferences.set("live", live ? "on" : "off");
   showStatus();
+  if (live) getSelection().removeAllRanges();
+  if (live && timer) refresh();
+});
+
+document.addEventListener("visibilitychange", () => {
+  if (timer && !document.hidden) refresh();
 });
 
 byId("theme").addEventListener("click", () => {
@@ -195,7 +254,7 @@ for (const tab of all(".tabs [aria-current]")) tab.parentElement.scrollLeft = ta
 addEventListener("pageshow", showSelection);
 if (byId("live")) {
   showStatus();
-  setTimeout(refresh, document.body.dataset.refresh * 1000);
+  timer = setTimeout(refresh, document.body.dataset.refresh * 1000);
 }
 if (byId("stop")) continueSearching();
 // A bulk change continues by itself, one step per request.

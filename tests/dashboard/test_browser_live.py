@@ -1,0 +1,111 @@
+"""Live updates in Chromium: the status is true, and an update never changes what the user is about to do."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+from playwright.sync_api import Page, expect
+
+from dashboard.shop import Shop, client_of, post
+from dashboard.test_browser import SCREENS, click, refreshed, served
+from rota import Every, Limit, Rota
+from rota.dashboard import Access
+from support import redis_servers
+from support.app_helpers import admitted
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.fixture
+def url(shop: Shop) -> Iterator[str]:
+    with served(shop.app) as url:
+        yield url
+
+
+def test_selected_text_pauses_updates_but_hides_no_outage(page: Page) -> None:
+    with redis_servers.serving() as server, Rota(server.url()) as app, served(app) as url:
+        page.goto(url)
+        page.get_by_role("heading", level=1).select_text()
+        expect(page.locator("#live")).to_have_text("Paused")
+        server.kill()
+        expect(page.locator("#live")).to_have_text("Not updating")
+        server.start()
+        expect(page.locator("#stale")).to_have_text("Paused while text is selected.")
+        click(page, "Paused")
+        expect(page.locator("#live")).to_have_text("Live")
+
+
+def test_a_request_without_a_reply_is_not_live(page: Page, url: str) -> None:
+    page.clock.install()
+    page.route(f"{url}/queues", lambda route: None if "rota-refresh" in route.request.headers else route.continue_())
+    page.goto(f"{url}/queues")
+    page.clock.run_for(11_000)
+    expect(page.locator("#live")).to_have_text("Not updating")
+
+
+def test_a_dialog_stays_open_when_its_row_changes(page: Page, shop: Shop, url: str) -> None:
+    page.goto(f"{url}/queues")
+    click(page, "Pause mail")
+    page.get_by_role("dialog").get_by_label("Duration").select_option("900")
+    shop.app.pause("mail")
+    refreshed(page)
+    assert page.get_by_role("dialog").get_by_label("Duration").input_value() == "900"
+    expect(page.locator("#live")).to_have_text("Paused")
+
+
+def test_an_update_never_changes_what_the_focused_control_does(page: Page, shop: Shop, url: str) -> None:
+    greet = shop.app.tasks["greet"]
+    greet.enqueue_many([("old",)] * 50)
+    page.goto(f"{url}/jobs")
+    page.keyboard.press("Tab")
+    page.get_by_role("link", name="Oldest first").focus()
+    expect(page.locator(f"#job-{greet.enqueue('new').id}")).to_be_visible()
+    expect(page.get_by_role("link", name="Oldest first")).to_be_focused()
+    older = page.get_by_role("link", name="Older", exact=True)
+    older.focus()
+    target, job = older.get_attribute("href"), greet.enqueue("newer")
+    expect(page.locator("#live")).to_have_text("Paused")
+    assert older.get_attribute("href") == target
+    # A link that the mouse has focused loses the focus instead.
+    older.evaluate("link => { link.blur(); link.onclick = () => false }")
+    expect(page.locator(f"#job-{job.id}")).to_be_visible()
+    older.click()
+    expect(page.locator(f"#job-{greet.enqueue('newest').id}")).to_be_visible()
+    expect(older).not_to_be_focused()
+
+
+def test_a_confirmation_that_appears_after_an_outage_is_not_updated(page: Page) -> None:
+    with redis_servers.serving() as server, Rota(server.url()) as app, served(app) as url:
+        app.send("ship")
+        server.kill()
+        page.goto(f"{url}/jobs/change?action=delete&scope=all")
+        page.clock.install()
+        server.start()
+        expect(page.get_by_role("heading", level=1)).to_contain_text("elete")
+        requests: list[str] = []
+        page.on("request", lambda request: requests.append(request.resource_type))
+        page.clock.run_for(10_000)
+        assert ("fetch" in requests, page.locator("#live").count()) == (False, 0)
+
+
+def test_long_names_and_small_screens_hide_no_button_and_no_time(page: Page, memory: Rota) -> None:
+    name = "W" * 100
+    task = memory.task(name=name, rate=Limit("1/h", burst=2))(lambda: None)
+    task.enqueue_many([()] * 3)
+    admitted(memory, "default", slots=3)
+    for each in ("a", "b"):
+        task.save_schedule(Every("1h", name=each + name))
+    client = client_of(memory, Access("operator", name))
+    post(client, "/schedules/pause", {"task": name, "name": f"b{name}"})
+    with served(memory, refresh=3_600) as url:
+        for width in (850, SCREENS["phone"]["width"]):
+            page.set_viewport_size({"width": width, "height": 2_000})
+            for path in ("/schedules", "/queues"):
+                page.goto(url + path)
+                expect(page.locator("tbody").get_by_role("button", name="Pause").first).to_be_in_viewport(ratio=0.99)
+        page.goto(f"{url}/audit")
+        expect(page.locator("tbody time").first).to_be_in_viewport()
+        page.goto(f"{url}/limits")
+        assert "0 of 2 left\nnext start" in page.inner_text("tbody")
+        assert page.evaluate("document.documentElement.scrollWidth") == width
