@@ -107,7 +107,9 @@ class JobSecrets:
             return key
         bare = key.strip('"').casefold()  # a limit's key is JSON
         is_part = len(bare) >= _DISTINCTIVE and any(bare in each.casefold() for each in self.spellings)
-        return REDACTED if is_part or self.name(key) != key else key
+        # A key may equal a short secret by chance, so there the task's declaration decides.
+        is_short = key in self.spellings and self._redactor.makes_keys_of_secrets(self._job.task)
+        return REDACTED if is_part or is_short or self.name(key) != key else key
 
     def name(self, name: _Text) -> _Text:
         """Like `text`, but without the short secrets: `session_id="1"` must not hide a part of `order-1`."""

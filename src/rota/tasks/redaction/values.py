@@ -180,6 +180,10 @@ class Redactor:
         function = self._tasks[task].fair if self.knows(task) else None
         return function is not None and self._has_secret(task, function.named)
 
+    def makes_keys_of_secrets(self, task: str) -> bool:
+        """Return whether a task's unique keys or fairness keys may be made from a secret."""
+        return self.hides_fair_keys(task) or self.unique_key(task, "key") is REDACTED
+
     def _has_secret(self, task: str, parameters: Iterable[str]) -> bool:
         """Return whether one of these parameters, or a field of its type, is secret. A count such as `max_tokens` is not."""
         hints = self._hints(task)
