@@ -19,12 +19,12 @@ from kombu.utils import json
 
 from rota import Job, NotSupported, RotaError, State, Transition
 from rota.admin import jobs as admin_jobs
-from rota.admin.celery_jobs import has_message
+from rota.admin.celery_jobs import has_message, keys_for
 from rota.celery import beat_ping, mailbox
 from rota.celery.apps import apps_at
 from rota.celery.message import Message
 from rota.celery.publisher import latest
-from rota.celery.revocations import keys_for, keys_of, revocations_at
+from rota.celery.revocations import keys_of, revocations_at
 from rota.celery.settings import Settings, client, store_url
 from rota.celery.store_errors import tolerating
 from rota.celery.values import values_at

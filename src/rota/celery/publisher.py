@@ -15,6 +15,7 @@ import msgspec
 
 from rota import Rota, StoreError, StoreUnavailable
 from rota._utils.clock import SECOND, UNIX_TIMES, monotonic
+from rota.admin.celery_jobs import retry_key
 from rota.celery import completion
 from rota.celery.apps import task_named
 from rota.celery.message import Message
@@ -122,17 +123,17 @@ def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | Non
 
 def save_retry(url: str, job: str, message: Message, wait: float) -> None:
     """Store the message for the job's next attempt, which is due in `wait` seconds. A job's arguments cannot change."""
-    values_at(url).set(f"retry:{job}", msgspec.json.encode(message.arguments()), wait + _RETRY_KEPT)
+    values_at(url).set(retry_key(job), msgspec.json.encode(message.arguments()), wait + _RETRY_KEPT)
 
 
 def forget_retry(url: str, job: str) -> None:
     with tolerating("the message of job %s's retry stays until it expires", job, kind=StoreError):
-        values_at(url).delete(f"retry:{job}")
+        values_at(url).delete(retry_key(job))
 
 
 def latest(url: str, job: str, first: Message) -> Message:
     """Return the message of the job's latest retry, or else its first."""
-    [stored] = values_at(url).get([f"retry:{job}"])
+    [stored] = values_at(url).get([retry_key(job)])
     return first if stored is None else Message.of(msgspec.json.decode(stored))
 
 

@@ -118,6 +118,8 @@ class Reporter:
         left, failed = [], False
         for ending in endings:
             job = jobs.get(ending.id)
+            if job is not None and job.state is State.CANCELLED and celery_jobs.was_superseded(store, job.id):
+                continue  # the cancellation came too late, and the task goes on as another job
             if job is None or job.state is (State.FAILED if ending.lost else State.CANCELLED):
                 try:
                     with django_connections.renewed():

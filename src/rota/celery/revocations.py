@@ -4,19 +4,16 @@ from __future__ import annotations
 
 import math
 import time
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from datetime import datetime
 from functools import cache
-from typing import Any
 
 import msgspec
-from celery.utils.functional import maybe_list
 
+from rota.admin.celery_jobs import REVOCATION_COVERS, covers, keys_for
 from rota.celery.message import Message
 from rota.celery.values import values_at
 
-_COVERS = 3 * 3600.0
-"""Seconds after a revocation in which a task that is sent is revoked too, as in Celery."""
 _KEPT = 366 * 86400.0
 """Seconds for which a revocation is kept for the jobs that were waiting."""
 _IN_USE = "revocations"
@@ -26,12 +23,6 @@ _RECENT = "recently-revoked"
 _PAGE = 500
 _TRUSTED_FOR = 0.05
 """Seconds for which a process trusts that there is no revocation at all, which spares most tasks a round trip."""
-
-
-def keys_for(id: str | None, stamps: Mapping[str, Any]) -> list[str]:
-    """Return the keys under which a task with this id and these stamps would be revoked."""
-    stamped = [f"revoked-stamp:{name}={value}" for name, values in stamps.items() for value in maybe_list(values) or ()]
-    return stamped if id is None else [f"revoked:{id}", *stamped]
 
 
 def keys_of(message: Message) -> list[str]:
@@ -56,8 +47,8 @@ class Revocations:
     def add_recent(self, ids: Sequence[str]) -> None:
         values = values_at(self._url)
         number = values.increment(f"{_RECENT}:count")
-        values.set(f"{_RECENT}:{number}", msgspec.json.encode(ids), _COVERS)
-        values.set(_RECENT, b"%d" % number, _COVERS)  # a count cannot be read without changing it
+        values.set(f"{_RECENT}:{number}", msgspec.json.encode(ids), REVOCATION_COVERS)
+        values.set(_RECENT, b"%d" % number, REVOCATION_COVERS)  # a count cannot be read without changing it
 
     def recent(self) -> list[str]:
         """Return the ids that were revoked in the last three hours."""
@@ -81,7 +72,7 @@ class Revocations:
         in_use, *found = values_at(self._url).get([_IN_USE, *keys_of(message)])
         if in_use is None:
             self._none_until = now + _TRUSTED_FOR
-        return any(each is not None and enqueued_at.timestamp() < float(each) + _COVERS for each in found)
+        return any(covers(each, enqueued_at.timestamp()) for each in found)
 
 
 @cache

@@ -30,11 +30,10 @@ from rota import (
     RotaError,
     Snooze,
     State,
-    Transition,
     current_job,
 )
 from rota._utils.alarm import raising_after
-from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, retry_refusals
+from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, stored_refusals, was_superseded
 from rota.celery import completion, events, greenlets, publisher, solo, worker_state
 from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
@@ -50,8 +49,7 @@ from rota.execution.isolation.child import ChildDied
 from rota.execution.isolation.main import Terminated
 from rota.execution.limits.start_times import decline_start
 from rota.model import Cause, Filter
-from rota.model.control import Suspend, find_job_control
-from rota.model.legacy_causes import cause_of
+from rota.model.control import Discard, Suspend, find_job_control
 from rota.rules.limits.partitions import BadKey
 from rota.tasks.current_job import attempt_of
 
@@ -69,7 +67,7 @@ _ANNOUNCED_FOR = 60.0
 _RAISED_BY_RUN = "_rota_celery_run"
 """The attribute that tells a task's own exception from one that the worker made, such as its `TimeoutError`."""
 _SUPERSEDED = "retried as another job"
-"""The start of the reason for which such a job fails. Its recorded attempts are what keeps it from running again."""
+"""The start of the reason for which such a job is cancelled. Its recorded attempts are what keeps it from running again."""
 
 _Findings = tuple[bool | None, bool]
 """What the main process tells a pool process, which then needs no connection: whether its task is revoked, if that could be
@@ -191,8 +189,7 @@ class Runner:
             with self._or_later(message, expired=not revoked):
                 end_once(self._url, job.id, request._context, partial(revoke, request, expired=not revoked))
             self._forget_retry(job, State.CANCELLED)
-            self._rota.store.change(Transition.CANCEL, [job.id])  # `cancel` would have it reported again
-            raise Snooze(0)  # ends as cancelled
+            raise Discard(f"its Celery task {'was revoked' if revoked else 'expired'} before it started")
         _log_received(request)
         events.received(request)
         if not self._isolated:
@@ -218,7 +215,8 @@ class Runner:
             if state == states.RETRY:
                 with tolerating("job %s cannot be closed to retries", job.id):
                     refuse_retries(store_at(self._url), job.id, f"it was {_SUPERSEDED}; search for {message.id}")
-                superseded = Abandon(f"{_SUPERSEDED}, with other arguments or options: {value}")
+                self._forget_retry(job, State.CANCELLED)
+                superseded = Discard(f"{_SUPERSEDED}, with other arguments or options: {value}")
                 superseded._cause = Cause.SUPERSEDED
                 raise superseded from value.exc
         if state == states.RETRY:
@@ -235,8 +233,8 @@ class Runner:
 
     def _refusal(self, job: CurrentJob) -> str | None:
         """Return why the job must not run again, in case a retry has overtaken the refusal or comes from an older tool."""
-        [why] = retry_refusals(store_at(self._url), [job.id])
-        if why is None and Cause.SUPERSEDED in map(cause_of, self._rota.get(job.id).attempts()):
+        [why] = stored_refusals(store_at(self._url), [job.id])
+        if why is None and was_superseded(self._rota.store, job.id):
             return _SUPERSEDED
         return why
 

@@ -16,13 +16,13 @@ from kombu import Producer
 from kombu.utils.encoding import ensure_bytes
 
 from rota import ArgumentsError, ConfigError, State, Transition
-from rota.admin.celery_jobs import refuse_retries
+from rota.admin.celery_jobs import keys_for, refuse_retries
 from rota.celery.control import Control
 from rota.celery.message import Message
 from rota.celery.old_broker import broker_of, configured_queues
 from rota.celery.publisher import enqueue, latest
 from rota.celery.reporter import Reporter, state_of
-from rota.celery.revocations import keys_for, revocations_at
+from rota.celery.revocations import revocations_at
 from rota.celery.settings import required_url, settings_of, store_url
 from rota.celery.values import store_at, values_at
 from rota.model.states import WAITING

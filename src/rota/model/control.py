@@ -85,6 +85,10 @@ class Abandon(JobControl):
         super().__init__(reason)
 
 
+class Discard(Abandon):
+    """End the job as cancelled with this reason. Only Rota's Celery runner raises it."""
+
+
 class Snooze(JobControl):
     """Run the job again after `delay` seconds (or a `timedelta`), without using an attempt.
 

@@ -9,7 +9,7 @@ from msgspec import Struct
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import Again, Cancelled, Claimed, Cooldown, Failed, Failure, Outcome, Released, Snoozed, State, Succeeded
-from rota.model.control import Abandon, Retry, Snooze, Suspend
+from rota.model.control import Abandon, Discard, Retry, Snooze, Suspend
 from rota.rules.limits import Declared, cooldown_limits
 from rota.rules.retry import DEFAULT, BadWait, RetryPolicy
 from rota.rules.suggestions import did_you_mean
@@ -64,6 +64,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):
             return Snoozed(suspend.wait, suspend.parked, str(suspend), suspend.listens)
+        case Raised(Discard() as discard, failure):
+            return Cancelled(failure.reason, discard._cause)
         case Raised(Abandon() as abandon, failure):
             return Failed(failure, cause=abandon._cause)
         case Raised(Retry() as retry, failure) if retry.limit:

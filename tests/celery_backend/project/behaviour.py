@@ -206,7 +206,7 @@ def test_retries_are_attempts_of_one_job_even_beyond_the_declared_number(worker)
 def test_a_retry_with_other_arguments_is_another_job(worker):
     result = shop.flaky.delay(2, True)
     assert get(result) == 1
-    assert [job.wait(120).status for job in jobs_of(result)] == ["succeeded", "failed"]
+    assert [job.wait(120).status for job in jobs_of(result)] == ["succeeded", "cancelled"]
 
 
 def test_a_job_that_was_retried_as_another_is_not_repeated_manually(worker):
@@ -299,6 +299,9 @@ def test_a_countdown_waits_in_the_store_and_can_be_revoked(worker):
     assert job.edit(delay=0).wait(120).status == "cancelled"
     assert f"revoked {result.id} False" in events()
     assert "revoked task" not in events()
+    assert native.get(job.id).row.reason == "its Celery task was revoked before it started"
+    with pytest.raises(RotaError, match="is revoked"):
+        job.retry()
 
 
 def test_control_calls_accept_blank_missing_and_unknown_ids(worker, monkeypatch):
@@ -316,7 +319,10 @@ def test_an_expired_task_is_revoked(worker):
     result = shop.echo.apply_async(countdown=0.1, expires=0.01)
     with pytest.raises(TaskRevokedError):
         get(result)
-    assert ended(result).status == "cancelled"
+    job = ended(result)
+    assert (job.status, job.row.reason) == ("cancelled", "its Celery task expired before it started")
+    with pytest.raises(RotaError, match="has expired"):
+        job.retry()
 
 
 def test_revoked_and_expired_tasks_do_not_use_up_a_rate_limit(worker):

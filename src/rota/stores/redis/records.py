@@ -336,8 +336,9 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             return (*head, "succeeded", end.took, end.keep, *_NO_RETRY, why_dropped and storable(why_dropped), result)
         case Failed(failure, _, cause):
             return (*head, "failed", end.took, end.keep, *_NO_RETRY, *_failure_fields(failure, cause))
-        case Cancelled(reason):
-            return (*head, "cancelled", end.took, end.keep, *_NO_RETRY, *_reason_fields(reason))
+        case Cancelled(reason, cause):
+            fields = _reason_fields(reason) if cause is None else _failure_fields(Failure("", reason), cause)
+            return (*head, "cancelled", end.took, end.keep, *_NO_RETRY, *fields)
         case Again(failure, wait, _, cause):
             retry = _retry_fields(wait, excuse=cause is not None)
             return (*head, "again", end.took, True, *retry, *_failure_fields(failure, cause))

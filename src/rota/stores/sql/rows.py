@@ -239,9 +239,9 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                     fail[id] = replace(end, only_halting=True)
                     drop[id] = End(claim)
                     dropped_outcomes[id] = End(claim, state="failed", reason=end.reason)
-            case Cancelled(reason) if completion.keep:
+            case Cancelled(reason, cause) if completion.keep:
                 text = _storable(reason)
-                fail[id] = End(claim, took, state="cancelled", reason=text, outcome="cancelled", message=text)
+                fail[id] = End(claim, took, state="cancelled", reason=text, outcome="cancelled", message=text, cause=cause)
             case Succeeded(result, why):  # the job is not kept
                 drop[id] = End(claim)
                 if result is not None or why is not None:
