@@ -51,9 +51,20 @@ def test_each_workflow_shows_its_step_its_wait_and_its_version(app: Rota, order)
     assert "cool off step 2 The end of its sleep" in listed[sleep.id]
     assert "parcels step 2 2 of 2 jobs 3 " in listed[gather.id]
     assert f"Job {signal.id[-8:]}" in listed[follower.id]
-    assert "reserve <b> step 1, saved out of stock" in rows(app, "state=failed")[failed.id]
+    assert "After reserve <b> failed after step 1 out of stock" in rows(app, "state=failed")[failed.id]
     assert list(rows(app, "state=succeeded")) == [done.id]
     assert list(rows(app, "task=pack")) == [follower.id]
+
+
+def test_a_failed_workflow_names_the_step_that_gave_up(memory: Rota) -> None:
+    @memory.task(max_attempts=1)
+    def order() -> None:
+        current_job().step("reserve", lambda: 1)
+        current_job().using(max_attempts=2, retry=0).step("charge", lambda: 1 / 0)
+
+    job = order.enqueue()
+    memory.drain()
+    assert "charge step 2, failed" in rows(memory, "state=failed")[job.id]
 
 
 def test_a_search_continues_past_many_plain_jobs(app: Rota, order, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -64,6 +64,35 @@ def test_an_action_works_through_djangos_test_client(tmp_path: Path) -> None:
     assert "user 'admin'" in output
 
 
+FAILED_JOB = """
+import django, html
+django.setup()
+from django.contrib.auth.models import User
+from django.core.management import call_command
+from django.test import Client
+from bakery.tasks import add
+from rota.django import app
+
+call_command("migrate", verbosity=0)
+client = Client(headers={"host": "bakery.example.com"})
+client.force_login(User.objects.create_superuser("admin"))
+id = add.enqueue(42, "x").id
+app.drain()
+print(html.unescape(client.get(f"/öps/rota/jobs/{id}").content.decode()))
+call_command("rota", "jobs", "show", id)
+"""
+
+
+def test_a_job_has_named_arguments_and_advice_that_works_in_the_project(tmp_path: Path) -> None:
+    tasks = backend(defaults={"max_attempts": 1})
+    output = python(tmp_path, "-c", FAILED_JOB, DATABASES={"default": sqlite(tmp_path)}, TASKS=tasks, **WITH_ADMIN)
+    assert "<code>python manage.py rota jobs retry " in output
+    assert "next       python manage.py rota jobs retry " in output
+    assert '"a"</span>' in output
+    assert "a = 42" in output
+    assert [text for text in ('"*"', "rota.parameters", 'id="context"') if text in output] == []
+
+
 WITHOUT_EXTRA = """
 import sys
 sys.modules.update(werkzeug=None, jinja2=None, a2wsgi=None)

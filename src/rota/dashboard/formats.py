@@ -22,10 +22,11 @@ MAX_JSON = DETAIL_LENGTH
 _JSON_TOKEN = re.compile(r'(?P<key>"(?:[^"\\]|\\.)*"(?=:))|(?P<string>"(?:[^"\\]|\\.)*"?)|(?P<literal>[\w.+-]+)')
 _MENTION = re.compile(
     r"(?P<time>\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\+00:00)"
-    r"|(?P<command>rota jobs retry [0-9a-f-]{36}(?: --followers| --from-step .+(?=\.$))?"
-    r"|--queues [\w.=,-]*\w(?=[.,]?(?: |$))"
-    r"|rota jobs (?:delete|stack|explain) [0-9a-f-]{36}|rota jobs (?:signal|post) [0-9a-f-]{36} .+ JSON(?=\.$)"
-    r"|rota (?:queues|tasks) resume [\w.-]+(?=\.$)|rota worker(?=\.$))"
+    r"|(?P<command>--queues [\w.=,-]*\w(?=[.,]?(?: |$))"
+    r"|(?:python manage\.py )?rota(?:_tasks)?(?: --backend \S+)? "
+    r"(?:jobs retry [0-9a-f-]{36}(?: --followers| --from-step .+(?=\.$))?"
+    r"|jobs (?:delete|stack|explain) [0-9a-f-]{36}|jobs (?:signal|post) [0-9a-f-]{36} .+ JSON(?=\.$)"
+    r"|(?:queues|tasks) resume [\w.-]+(?=\.$)|worker(?=\.$)))"
     r"|(?P<id>(?<![(\w])(?<!worker )[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})"
 )
 

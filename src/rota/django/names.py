@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import shlex
 from collections.abc import Iterator
 from contextlib import suppress
+from pathlib import Path
 from typing import Any
 
 from django.apps import AppConfig, apps
 from django.conf import settings
+from django.core.management import find_commands
 from django.urls import NoReverseMatch, get_resolver, get_urlconf, reverse
 from django.utils.module_loading import import_string
 
@@ -58,3 +61,17 @@ def _namespaces(resolver: Any, prefix: str = "") -> Iterator[tuple[str, Any]]:
 
 def _views(resolver: Any) -> list[Any]:
     return [view for view in resolver.reverse_dict if callable(view)]
+
+
+def program(alias: str) -> str:
+    """Return how Rota's command line is started for an alias of the `TASKS` setting."""
+    is_taken = next(apps_with_own_command(), None) is not None
+    backend = "" if alias == "default" else f" --backend {shlex.quote(alias)}"
+    return f"python manage.py {'rota_tasks' if is_taken else 'rota'}{backend}"
+
+
+def apps_with_own_command() -> Iterator[str]:
+    """Yield the names of the project's apps that have a management command named `rota`."""
+    for config in apps.get_app_configs():
+        if config.name != "rota.django" and "rota" in find_commands(str(Path(config.path, "management"))):
+            yield config.name

@@ -6,7 +6,7 @@ new fact a field in `rota.model.jobs.FIELDS` instead. A batch is a member too, a
 
 from __future__ import annotations
 
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
 from msgspec import MsgspecError, Raw, defstruct, json
 
@@ -56,3 +56,15 @@ SAVED_IN_PUBLIC = Fact("rota.saved_in_public", bool)
 """Set if an app with tenants has saved the job's schedule outside any tenant."""
 POSITIONAL = Fact("rota.positional", int)
 """How many arguments the caller passed by position."""
+
+
+def without_bookkeeping(context: Any, *wanted: Fact[Any]) -> Any:
+    """Return a decoded context without what Rota keeps for itself. The facts that the job's sender has chosen stay.
+
+    >>> without_bookkeeping({"shop": 7, "rota.timeout": 5, "rota.positional": 1})
+    {'shop': 7, 'rota.timeout': 5}
+    """
+    if not isinstance(context, dict):
+        return context
+    kept = {TIMEOUT.name, OWNER.name, METADATA.name, *(fact.name for fact in wanted)}
+    return {name: value for name, value in context.items() if name in kept or not name.startswith("rota.")}

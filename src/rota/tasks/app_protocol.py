@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Protocol
 
 from rota._utils.clock import Clock, Micros
@@ -41,6 +41,8 @@ class App(Protocol):
     def _schedule_registry(self) -> ScheduleRegistry | None: ...
     @property
     def _propagator(self) -> ContextPropagator | None: ...
+    @property
+    def _program(self) -> Callable[[], str]: ...
     @property
     def _hooks(self) -> Hooks: ...
     @property

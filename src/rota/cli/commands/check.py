@@ -7,8 +7,10 @@ from dataclasses import dataclass
 from typing import Any
 
 import click
+from msgspec.structs import replace
 
 from rota._utils.clock import Micros
+from rota._utils.commands import with_program
 from rota._utils.formats import elapsed, plural
 from rota.admin.health.problems.kinds import NAMES, Problem, Severity, most_severe_first
 from rota.admin.queues import Queue
@@ -90,7 +92,8 @@ def check(
         )
 
     def read(app: Rota) -> _Report:
-        problems = app.check(max_wait, max_pause, ignore=ignore, jobs=jobs)
+        found = app.check(max_wait, max_pause, ignore=ignore, jobs=jobs)
+        problems = [replace(each, text=with_program(each.text, app._program())) for each in found]
         paused = [queue for queue in app.queues() if queue.paused]
         tasks = [] if as_json else list(app.paused_tasks())
         return _Report(problems, paused, tasks, current_time(app), app.store.vitals().facts)

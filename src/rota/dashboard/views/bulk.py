@@ -69,6 +69,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         jobs = [job for job in previews(page.store).get(ids) if can_change(action, job)]
         effects = effects_of(page.store, action, jobs, page.now)
         skipped = len(ids) - len(jobs)
+        jobs = [job for job in jobs if job.id not in effects.refused]
         shown["oldest"] = min((job.created_at for job in jobs), default=None)
         shown |= {
             "errors": groups_among(page.store, jobs, page.site.redactor),
@@ -84,22 +85,25 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     sampled = count.before is not None or len(jobs) < count.jobs
     # Jobs beyond the sample may be in any of the states that the search allows.
     possible = [state for state in map(State, search.states) if sampled and not search.by_failure]
-    errors, examined_all = (
-        _errors(page, search, jobs) if sampled else (groups_among(page.store, jobs, page.site.redactor), True)
-    )
+    effects = effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible)
+    if sampled:
+        errors, examined_all = _errors(page, search, jobs)
+    else:
+        jobs = [job for job in jobs if job.id not in effects.refused]
+        errors, examined_all = groups_among(page.store, jobs, page.site.redactor), True
     shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
     return page.render(
         "confirm.html",
         live=False,
         jobs=jobs[:_SHOWN],
         count=count,
-        total=count.jobs,
+        total=count.jobs if sampled else len(jobs),
         oldest=count.oldest,
         found=",".join(job.id for job in jobs[:PAGE_SIZE]),
         began=_began(values) if "began" in values else count.began,
         search=search,
         earlier=_count_earlier(page, search, count) if action is Transition.RETRY else (0, True),
-        effects=effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible),
+        effects=effects,
         **shown,
     )
 
@@ -226,6 +230,8 @@ def _retry_with_followers(page: Page) -> Response:
 def _change_matching(page: Page, wanted: Change) -> Response:
     """Count the jobs again, and then change them. Each takes as many requests as it needs."""
     values, action = page.request.form, wanted.transition
+    if "stop" in values:
+        return _stopped(page, action)
     filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
     search, deadline = _selection(filters, action), monotonic() + STEP_SECONDS
     find = partial(search_jobs, previews(page.store), search, now=page.app.now(), redactor=page.site.redactor)
@@ -263,6 +269,16 @@ def _change_matching(page: Page, wanted: Change) -> Response:
     return _progress(page, f"{PAST_TENSE[action].capitalize()} {plural(bulk.changed)} so far.", position)
 
 
+def _stopped(page: Page, action: Transition) -> Response:
+    """Report what the earlier requests of a change have done."""
+    values = page.request.form
+    changed, revived, stranded = (forms.integer(values, name) or 0 for name in ("changed", "revived", "stranded"))
+    total = forms.integer(values, "total")
+    jobs = plural(changed) if total is None else f"{changed:,} of {plural(total)}"
+    message = f"Stopped. {PAST_TENSE[action].capitalize()} {jobs}{_and_followers(revived)}.{_advice(Stranded(stranded))}"
+    return page.redirect(_back(values), message, succeeded=False)
+
+
 def _is_at_most(page: Page, search: Search, total: int) -> bool:
     """Return whether a quick count shows that at most this many jobs match."""
     count = count_jobs(previews(page.store), search, now=page.app.now(), redactor=page.site.redactor)
@@ -288,7 +304,6 @@ def _progress(page: Page, summary: str, position: dict[str, Any]) -> Response:
         matched=position["matched"],
         total=forms.integer(values, "total"),
         fields=forms.filters_of(values) | carried | position,
-        back=_back(values),
     )
 
 

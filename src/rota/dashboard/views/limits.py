@@ -13,10 +13,13 @@ from rota.admin.limits import change_key_size, list_limits, set_size
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
+from rota.rules.limits.status import LimitStatus
 from rota.stores.previews import previews
 
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
+_MAX_SIZED = 50
+"""The most further partitions that are listed for one limit, because their keys have sizes of their own."""
 _MAX_IDLE = 1_000
 """The most sizes of keys that are read besides those in use."""
 
@@ -39,6 +42,7 @@ def index(page: Page, problem: str | None = None) -> Response:
         limits=limits,
         setters=overrides_by(page.store, [partitions[0] for partitions in limits]),
         unkeyed={name for name, limit in declared.items() if limit.key is None},
+        listed={partitions[0].name: _listed(partitions, key if name else None) for partitions in limits},
         most=_MAX_PARTITIONS,
         name=name,
         key=key,
@@ -47,6 +51,14 @@ def index(page: Page, problem: str | None = None) -> Response:
         live=problem is None,
         status=200 if problem is None else 400,
     )
+
+
+def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, LimitStatus]]:
+    """Return the partition of `key`, or else the fullest ones and those with a size of their own. Each comes with its rank."""
+    ranked = list(enumerate(partitions))
+    chosen = [(rank, each) for rank, each in ranked if each.key == key]
+    sized = [(rank, each) for rank, each in ranked[_MAX_PARTITIONS:] if each.key_size]
+    return chosen or ranked[:_MAX_PARTITIONS] + sized[:_MAX_SIZED]
 
 
 def override(page: Page) -> Response:

@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from collections import Counter
 
+from msgspec.structs import replace
 from werkzeug.wrappers import Response
 
+from rota._utils.commands import with_program
 from rota.admin import Problem
 from rota.admin.arguments import can_enqueue
 from rota.admin.health import check
@@ -14,8 +16,9 @@ from rota.admin.messages.signal_waits import Waits, read_waits
 from rota.admin.queues import active_pauses
 from rota.admin.search import Search
 from rota.dashboard.charts import PERIODS, history_charts, period_of
+from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
-from rota.dashboard.views.queues import queue_rows, task_backlogs
+from rota.dashboard.views.queues import QueueRow, queue_rows, task_backlogs
 from rota.model import State
 from rota.rules.queues.pauses import is_queue_paused
 
@@ -47,6 +50,7 @@ def show(page: Page) -> Response:
         period=period,
         scope={"queue": queue, "task": task},
         problems={severity: _first_of_each_kind(alike) for severity, alike in by_severity.items() if alike},
+        pauses=pauses_of(page, queues, task),
         hangs=HANGS,
         signals=(read_waits(page.store) if any(count.state == "scheduled" for count in page.counts) else Waits()).summary(),
         backlogs=backlogs[:_MAX_TASKS],
@@ -71,7 +75,17 @@ def problems_of(page: Page) -> list[Problem]:
     problems += check.check(
         page.store, site.max_wait, app.now(), site.max_pause, app._schedule_registry, site.ignore, counts=page.counts
     )
-    return most_severe_first(problems)
+    return [replace(each, text=with_program(each.text, page.program)) for each in most_severe_first(problems)]
+
+
+def pauses_of(page: Page, queues: list[QueueRow], task: str | None = None) -> str:
+    """Describe the pauses of these queues, and of this task or of any. A pause is no problem, but it stops jobs."""
+    paused = sum(queue.pause is not None for queue in queues)
+    tasks = sum(task in (None, name) for name in page.paused_tasks)
+    if page.pause_of_all or 0 < paused == len(queues) or (task and tasks):
+        return "Paused"
+    parts = [plural(number, noun) for number, noun in ((paused, "queue"), (tasks, "task")) if number]
+    return f"{' and '.join(parts)} paused" if parts else ""
 
 
 def _paused_jobs(page: Page, queue: str | None, task: str | None) -> Counter[State]:

@@ -16,7 +16,7 @@ from rota.app import Rota
 from rota.dashboard.page import BasePage, Page, Site, StoresPage
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import searched_id
-from rota.dashboard.views.overview import problems_of
+from rota.dashboard.views.overview import pauses_of, problems_of
 from rota.dashboard.views.queues import queue_rows
 from rota.errors import RotaError, StoreUnavailable
 from rota.rules.search import MAX_LENGTH, looser_queries, names_job, parse_query, typed_terms
@@ -32,6 +32,8 @@ _NO_JOB = "00000000-0000-7000-8000-000000000000"
 @dataclass(frozen=True)
 class StoreRow:
     problems: list[Problem]
+    pauses: str
+    """What is paused, in words. Empty if nothing is."""
     states: Counter[str]
     waiting: int
     oldest_wait: Micros | None
@@ -98,6 +100,7 @@ def _row(page: Page) -> StoreRow:
     since = min((queue.waiting_since for queue in queues if queue.waiting_since is not None), default=None)
     return StoreRow(
         problems=problems_of(page),
+        pauses=pauses_of(page, queues),
         states=page.totals(None, None),
         waiting=sum(queue.waiting for queue in queues),
         oldest_wait=None if since is None else page.now - since,

@@ -104,6 +104,7 @@ def explain(
     cause: str | None = None,
     line: Line | None = None,
     from_step: str | None = None,
+    refusal: str | None = None,
 ) -> Explanation:
     """Explain a job's state.
 
@@ -114,6 +115,7 @@ def explain(
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
     and `alone` that its running attempt may need a worker to itself. `cause` is the job whose end led to its cancellation.
     `line` is a held job's place in `room`. `from_step` is the step whose saved error has failed the job.
+    `refusal` is why a retry of the job would be refused.
     """
     if line is not None and not line.is_cut:
         ahead = line.ahead
@@ -123,7 +125,7 @@ def explain(
         text = [
             *_dependencies(job, wait),
             _batch(job, items),
-            *_sentences(job, now, workers, room, holders, ahead, line, pause, is_stuck, from_step),
+            *_sentences(job, now, workers, room, holders, ahead, line, pause, is_stuck, from_step, refusal),
             "" if cause is None else f"To run it after that job, use rota jobs retry {cause} --followers.",
             *([] if load is None else occupancy_sentences(load, now)),
             _call(job, call),
@@ -182,6 +184,7 @@ def _sentences(
     pause: PauseRow | None,
     stuck: bool,
     from_step: str | None,
+    refusal: str | None,
 ) -> list[str]:
     paused = "" if pause is None else _paused(pause, now)
     match job.state:
@@ -208,6 +211,8 @@ def _sentences(
             return [_running(job, now, workers), "Its cancellation was requested." if job.cancelling else ""]
         case State.FAILED | State.CANCELLED if job.outdated:
             return [_finished(job, now), "A later call with its key has newer arguments, so it cannot be retried."]
+        case State.FAILED | State.CANCELLED if refusal:
+            return [_finished(job, now), f"It cannot be retried: {refusal}."]
         case State.FAILED:
             halts = f"It halts the sequence {job.sequence!r} until it is retried or deleted." if job.halted else ""
             advice = f"Fix the cause. Unless the error calls for other options, run it again with rota jobs retry {job.id}."

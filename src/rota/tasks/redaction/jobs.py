@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from collections import Counter
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
@@ -11,6 +12,7 @@ from msgspec.structs import replace
 
 from rota.codec.pending import readable_payload
 from rota.model import AttemptRow, Claimed, Failure, JobRow, NewJob
+from rota.model.context_facts import PARAMETERS
 from rota.model.legacy_causes import cancelled_by
 from rota.rules.search import Hidden
 from rota.stores.previews import previews, whole_call
@@ -77,6 +79,27 @@ class JobSecrets:
     def arguments(self) -> Any:
         """Return the redacted arguments. Unnamed ones are a list under `*`."""
         return self.value(self._arguments.shown)
+
+    def parameters(self) -> list[str]:
+        """Return a label for each unnamed argument: its parameter, or else its number from 1."""
+        shown = self._arguments.shown
+        if not isinstance(shown, dict) or not isinstance(unnamed := shown.get("*"), list):
+            return []
+        # What the job has recorded comes first, because a deploy may have changed the code.
+        names = PARAMETERS.read(self._job.context) or self._redactor.positional_names(self._job.task, shown)
+        labels = [str(number) for number in range(1, len(unnamed) + 1)]
+        counts = Counter([*names, *shown])
+        for index, name in enumerate(names[: len(labels)]):
+            if name.isidentifier() and counts[name] == 1:
+                labels[index] = name
+        return labels
+
+    def named_arguments(self) -> Any:
+        """Like `arguments`, but with each unnamed argument under its label from `parameters`."""
+        arguments, labels = self.arguments(), self.parameters()
+        if not labels or not arguments.keys().isdisjoint(labels):
+            return arguments
+        return dict(zip(labels, arguments["*"], strict=True)) | {name: each for name, each in arguments.items() if name != "*"}
 
     def arguments_json(self) -> str:
         return self._json(self._arguments)

@@ -341,14 +341,15 @@ def _report(app: Rota, bulk: BulkChange, results: list[Changed], as_json: bool) 
         causes = cancelled_again(app._callers_store, results)
         for each in results:
             echo(f"{each.id}  {_describe_result(transition, each, causes.get(each.id))}", err=_refused(transition, each))
-    report_side_effects(bulk, as_json)
+    report_side_effects(app, bulk, as_json)
 
 
 def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool) -> None:
     transition, rows = change.transition, previews(app._callers_store).get([id for id in ids if is_id(id)])
     states = {row.id: row.state for row in rows}
     allowed = {row.id: row for row in rows if can_change(transition, row)}
-    show_effects(app, change, list(allowed.values()))
+    for id in show_effects(app, change, list(allowed.values())).refused:
+        del allowed[id]
     if change.followers:
         preview_followers(app, {id: states[id] for id in allowed}, as_json)
         return

@@ -12,12 +12,14 @@ import click
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
+from rota._utils.commands import with_program
 from rota._utils.durations import format_duration
 from rota._utils.formats import elapsed, plural
 from rota.admin.audit import records_of_job
 from rota.admin.batches import last_call
+from rota.admin.celery_jobs import retry_refusals
 from rota.admin.jobs import filter_by, find
-from rota.admin.keys import key_of
+from rota.admin.keys import is_replaced, key_of
 from rota.admin.messages.inbox import Unread, unread_of
 from rota.admin.messages.signal_waits import WaitGroup, all_waits, read_waits
 from rota.admin.records import (
@@ -57,8 +59,9 @@ from rota.cli.output.tables import Cell, Column, name_column, screen_width, writ
 from rota.codec.pending import readable_payload, slots_of
 from rota.codec.text import clean
 from rota.codec.text import show as preview
-from rota.model import AttemptRow, JobRow, Link, State, Waiting
-from rota.model.legacy_causes import cancelled_by
+from rota.model import AttemptRow, Cause, JobRow, Link, State, Waiting
+from rota.model.context_facts import SCHEDULE, without_bookkeeping
+from rota.model.legacy_causes import cancelled_by, cause_of
 from rota.model.signal_waits import SignalWait
 from rota.rules.explain import retry_command
 from rota.rules.workers.prefetch import is_starting
@@ -321,7 +324,12 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         shown = replace(shown, progress=call.progress)
     step = stuck_step(app.store, row)
     retry = retry_command(row.id, step and shown_steps.name(step)) + target_arguments(ctx)
-    _print_job(shown, marks.warnings, names, current_time(app), retry)
+    now = current_time(app)
+    refusal = retry_refusals(app.store, [row], now).get(row.id)
+    if is_replaced(app.store, row):
+        refusal = "a later call with its key has newer arguments"
+    advice = f"cannot be retried: {refusal}" if refusal else f"{with_program(retry, app._program())}  (after fixing the cause)"
+    _print_job(shown, marks.warnings, names, now, advice, secrets.parameters())
     if lasting is not None:
         _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")
     if call is not None:
@@ -335,7 +343,9 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         _print_attempt(each, names)
 
 
-def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: int, retry: str) -> None:
+def _print_job(
+    row: JobRow, warnings: list[str], names: Mapping[str, str], now: int, advice: str, parameters: list[str]
+) -> None:
     state = styled(row.state, fg=COLOURS[row.state], bold=True)
     cancelling = " (asked to stop)" if row.cancelling else ""
     echo(styled(row.task, bold=True), "  ", state, cancelling)
@@ -380,25 +390,26 @@ def _print_job(row: JobRow, warnings: list[str], names: Mapping[str, str], now: 
     if row.reason is not None:
         _print_field("reason", row.reason)
     if row.state is State.FAILED:
-        _print_field("next", f"{retry}  (after fixing the cause)")
+        _print_field("next", advice)
     if row.progress is not None:
         _print_field("progress", _format_progress(decode_payload(row.progress)))
-    _print_arguments(row)
+    _print_arguments(row, parameters)
     if row.context is not None:
-        _print_context(decode_payload(row.context))
+        _print_context(without_bookkeeping(decode_payload(row.context), SCHEDULE))
     if row.result is not None:
         _print_field("result", row.result)
 
 
-def _print_arguments(row: JobRow) -> None:
+def _print_arguments(row: JobRow, parameters: list[str]) -> None:
     args, kwargs = split_arguments(row.args)
     if not args and not kwargs:
         _print_field("arguments", "none")
         return
-    names = [*(str(number) for number in range(1, len(args) + 1)), *kwargs]
+    numbers = [str(number) for number in range(1, len(args) + 1)]
+    names, labels = [*numbers, *kwargs], dict(zip(numbers, parameters, strict=False))
     pending = {slot.argument if isinstance(slot.argument, str) else str(slot.argument + 1) for slot in slots_of(row.args)}
     for index, (name, each) in enumerate(zip(names, [*args, *kwargs.values()], strict=True)):
-        _print_field("arguments" if index == 0 else "", f"{name} = {each if name in pending else repr(each)}")
+        _print_field("arguments" if index == 0 else "", f"{labels.get(name, name)} = {each if name in pending else repr(each)}")
 
 
 def _print_parents(row: JobRow, parents: Waiting | None, links: list[Link], predecessor: Link | None) -> None:
@@ -494,9 +505,10 @@ def _print_attempt(row: AttemptRow, names: Mapping[str, str]) -> None:
     by = f", worker {_worker_label(row.worker, names)}" if row.worker else ""
     is_step_retry = row.outcome == "snoozed" and row.failure is not None
     outcome = "a step failed, and will be retried" if is_step_retry else _OUTCOMES.get(row.outcome, row.outcome)
-    echo(
-        f"\nattempt {row.attempt}: {outcome}, after {format_duration(row.took / SECOND)}, at {iso_timestamp(row.ended_at)}{by}"
-    )
+    title = f"attempt {row.attempt}: {outcome}"
+    if cause_of(row) == Cause.CALL_FAILED:
+        title = "a call with other items failed, maybe for one of those, and used no attempt"
+    echo(f"\n{title}, after {format_duration(row.took / SECOND)}, at {iso_timestamp(row.ended_at)}{by}")
     if row.failure is None:
         return
     trace = row.failure.trace.strip() or ": ".join(part for part in (row.failure.type, row.failure.message) if part)

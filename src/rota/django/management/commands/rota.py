@@ -13,9 +13,7 @@ from pathlib import Path
 from typing import Any
 
 import click
-from django.apps import apps
 from django.conf import settings
-from django.core.management import find_commands
 from django.core.management.base import BaseCommand, CommandError
 from django.db import connections
 
@@ -28,6 +26,7 @@ from rota.django.aliases import AppLoader, get_alias, rota_aliases
 from rota.django.checks import check_options, check_pools
 from rota.django.framework import LOGGERS
 from rota.django.job_state import active_tenants
+from rota.django.names import apps_with_own_command
 from rota.errors import ConfigError
 from rota.rules.queues.choice import choose_queues, read_queues, write_queues
 
@@ -43,11 +42,10 @@ class Command(BaseCommand):  # type: ignore[misc]
     def __new__(cls, *args: Any, **kwargs: Any) -> Any:
         """Return the project's own `rota` command if it has one, whatever the order of `INSTALLED_APPS`."""
         if cls is Command:
-            for config in apps.get_app_configs():
-                if config.name != "rota.django" and "rota" in find_commands(str(Path(config.path, "management"))):
-                    own = import_module(f"{config.name}.management.commands.rota").Command
-                    if own is not Command:
-                        return own(*args, **kwargs)
+            for name in apps_with_own_command():
+                own = import_module(f"{name}.management.commands.rota").Command
+                if own is not Command:
+                    return own(*args, **kwargs)
         return super().__new__(cls)
 
     def add_arguments(self, parser: Any) -> None:

@@ -1,0 +1,60 @@
+"""Overviews hide no pause, size or store."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+
+from dashboard.shop import client_of, text
+from rota import Limit, Rota
+from rota.testing import Clock
+from support.app_helpers import admitted, joined
+
+
+@pytest.fixture
+def timed(clock: Clock) -> Iterator[Rota]:
+    with Rota("memory://", clock=clock, keep_succeeded=0) as app:
+        app.task(name="tick")(lambda: None)
+        yield app
+
+
+def test_a_paused_store_is_not_called_healthy(timed: Rota) -> None:
+    client = client_of({"orders": timed})
+    timed.pause_task("tick")
+    assert "orders 1 task paused" in text(client.get("/"))
+    timed.pause("*")
+    assert "orders Paused" in text(client.get("/"))
+    assert ["No problems" in text(client.get(path)) for path in ("/", "/stores/orders/")] == [False, False]
+
+
+def test_a_burst_that_only_drains_is_not_growing(timed: Rota, clock: Clock) -> None:
+    timed.tasks["tick"].enqueue_many([()] * 10)
+    timed.drain()
+    clock.forward(180)
+    timed.tasks["tick"].enqueue_many([()] * 100)
+    timed.run_one()
+    joined(timed, tasks=["tick"], queues=["default"])
+    assert "≈" in text(client_of(timed).get("/queues"))
+    timed.pause_task("tick")
+    assert "≈" not in (page := text(client_of(timed).get("/queues")))
+    assert "Paused" in page
+
+
+def test_a_key_with_its_own_size_is_listed_beside_ten_busy_ones(memory: Rota) -> None:
+    @memory.task(concurrency=Limit(1, key=lambda shop: shop, name="shops"))
+    def export(shop: str) -> None: ...
+
+    export.enqueue_many([(f"busy-{number}",) for number in range(12)])
+    admitted(memory, "default", slots=12)
+    memory.set_limit("shops", 7, key="quiet")
+    page = text(client_of(memory).get("/limits"))
+    assert '"quiet" Own size 7' in page
+    assert "The 10 fullest of 13 keys, and 1 more with their own size" in page
+
+
+def test_a_confirmation_names_its_store_and_the_switcher_keeps_the_filters(memory: Rota, timed: Rota) -> None:
+    client, job = client_of({"orders": memory, "events": timed}), memory.send("tick")
+    assert "In the store orders" in text(client.get("/stores/orders/jobs/change?action=delete&scope=all"))
+    listing = client.get(f"/stores/orders/jobs?q=4711&state=failed&before={job.id}")
+    assert 'stores/events/jobs?q=4711&amp;state=failed"' in listing.text
