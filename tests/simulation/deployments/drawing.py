@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from operator import attrgetter
 from random import Random
 from typing import Literal
 
-TaskName = Literal["limited", "plain"]
+TaskName = Literal["limited", "plain", "urgent"]
 
 MAX_JOBS = 1600
 """Bounds the CPU time of a run."""
@@ -16,6 +16,8 @@ MAX_LIMITED_SHARE = 0.6
 """The share of the slots that the limited jobs may need. Beyond it, the slots would hold them back instead of the limit."""
 MIN_LIMITED_STARTS = 40
 """How many limited jobs could start in the measured time, so that one start changes a score little."""
+FIRST_CROWDED_SEED = 100
+URGENT_PER_SECOND, URGENT_SECONDS = 5, 0.001
 LIMIT_KINDS = ("rate",) * 4 + ("concurrency",) * 2 + ("keyed rate", "keyed concurrency", "burst", "both")
 
 
@@ -109,6 +111,10 @@ class Deployment:
     """The number of fairness keys, or 0 if jobs have none."""
     has_backlog: bool
     """Whether half a run's arrivals already wait when the workers start."""
+    prefetch: int | None = None
+    """The cap on each worker's prefetch."""
+    has_urgent_jobs: bool = False
+    """Whether short jobs arrive that have the highest priority, and no limit."""
 
     @property
     def slots(self) -> int:
@@ -139,11 +145,13 @@ class Deployment:
 
     def __str__(self) -> str:
         text = f"{self.store} {self.round_trip * 1000:g} ms, {self.workers}x{self.slots_per_worker} slots"
+        if self.prefetch is not None:
+            text += f", prefetch {self.prefetch}"
         if self.tenants:
             text += f", {self.tenants} tenants"
         if self.has_backlog:
             text += ", backlog"
-        return f"{text}; {self.limited}; {self.plain}"
+        return f"{text}; {self.limited}; {self.plain}" + "; urgent jobs" * self.has_urgent_jobs
 
 
 @dataclass(frozen=True)
@@ -164,9 +172,11 @@ class Start:
 
 
 def draw_deployment(seed: int) -> Deployment:
-    """Return the seed's deployment. Every fourth one is a single busy worker with a full limit."""
+    """Return the seed's deployment. Of the first seeds, every fourth is a single busy worker with a full limit."""
     random = Random(seed)
     draw = _draw_busy_worker if seed % 4 == 3 else _draw_fleet
+    if seed >= FIRST_CROWDED_SEED:
+        draw = (_draw_capped_worker, _draw_workers_of_one_slot, _draw_urgent_jobs)[seed % 3]
     while True:
         deployment = draw(seed, random)
         if _is_worth_running(deployment):
@@ -177,7 +187,8 @@ def draw_jobs(deployment: Deployment) -> list[Job]:
     """Return the jobs in order of arrival. They arrive at random times, and their lengths vary by half."""
     limited = _draw_arrivals(deployment, "limited", deployment.limited.arrivals_per_second, deployment.limited.job_seconds)
     plain = _draw_arrivals(deployment, "plain", deployment.plain_arrivals_per_second, deployment.plain.job_seconds)
-    return sorted(limited + plain, key=attrgetter("arrives_at"))
+    urgent = _draw_arrivals(deployment, "urgent", URGENT_PER_SECOND * deployment.has_urgent_jobs, URGENT_SECONDS)
+    return sorted(limited + plain + urgent, key=attrgetter("arrives_at"))
 
 
 def _draw_fleet(seed: int, random: Random) -> Deployment:
@@ -210,6 +221,33 @@ def _draw_busy_worker(seed: int, random: Random) -> Deployment:
         limited=limited,
         plain=PlainTask(job_seconds=random.choice((0.025, 0.05, 0.05, 0.3)), demand=1.3),
     )
+
+
+def _draw_capped_worker(seed: int, random: Random) -> Deployment:
+    """Draw a worker whose cap on prefetch is smaller than what a fast rate reserves."""
+    limited = _draw_full_rate(random, rates=(20, 50, 100, 200), priorities=(0, 0, 5))
+    plain = PlainTask(job_seconds=random.choice((0.05, 0.1, 0.3)), demand=1.3)
+    deployment = _draw_around(seed, random, 1, random.choice((2, 4, 8)), limited, plain)
+    return replace(deployment, prefetch=random.choice((0, deployment.slots_per_worker)))
+
+
+def _draw_workers_of_one_slot(seed: int, random: Random) -> Deployment:
+    """Draw workers in which a plain job can take the only slot just before a reserved start."""
+    limited = _draw_full_rate(random, rates=(5, 10, 20), priorities=(0, 5, 5))
+    plain = PlainTask(job_seconds=random.choice((0.025, 0.1, 0.1, 0.5)), demand=1.3)
+    return _draw_around(seed, random, random.choice((1, 2, 4, 4)), 1, limited, plain)
+
+
+def _draw_urgent_jobs(seed: int, random: Random) -> Deployment:
+    """Draw a worker whose prefetched plain jobs make an urgent job wait."""
+    limited = _draw_full_rate(random, rates=(10, 30, 30, 80), priorities=(0,))
+    plain = PlainTask(job_seconds=random.choice((0.025, 0.05)), demand=1.3)
+    return replace(_draw_around(seed, random, 1, random.choice((4, 8)), limited, plain), has_urgent_jobs=True)
+
+
+def _draw_full_rate(random: Random, rates: tuple[int, ...], priorities: tuple[int, ...]) -> LimitedTask:
+    limits = Limits(rate=random.choice(rates))
+    return LimitedTask(limits, random.choice((0.001, 0.01)), demand=2, priority=random.choice(priorities), expires=None)
 
 
 def _draw_around(

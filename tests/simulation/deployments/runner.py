@@ -79,6 +79,8 @@ class _Scenario:
     def _declare_tasks(self, app: Rota) -> None:
         app.task(self._run_job, name="limited", **_task_options(self._deployment.limited))
         app.task(self._run_job, name="plain")
+        if self._deployment.has_urgent_jobs:
+            app.task(self._run_job, name="urgent", priority=10)
 
     def _start_worker(self, name: str) -> None:
         link = Link(self._kernel, name, self._producer.store, LEASE, lambda _link, _name, call, args: call(*args), Counter())
@@ -87,7 +89,8 @@ class _Scenario:
         app = RemoteApp("memory://", history=False)
         app.link = link
         self._declare_tasks(app)
-        worker = Worker(app, name=name, concurrency=self._deployment.slots_per_worker, lease=LEASE)
+        deployment = self._deployment
+        worker = Worker(app, name=name, concurrency=deployment.slots_per_worker, prefetch=deployment.prefetch, lease=LEASE)
         self._kernel.spawn(link.process, worker.start)
 
     def _enqueue(self, number: int) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import csv
+from bisect import bisect_left
 from collections import Counter
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
@@ -13,12 +14,14 @@ from simulation.deployments.drawing import Deployment, Job, Start, draw_deployme
 from simulation.deployments.ideal import run_ideal
 from simulation.deployments.runner import run_workers
 
-SEEDS = range(100)
+SEEDS = range(136)
 SCORES_FILE = Path(__file__).with_name("scores.tsv")
 MAX_LOSS = 0.1
 """How far a score may fall below the recorded one. Any change to the worker reorders its threads, which moves scores a bit."""
 MIN_STARTS = 10
 """A task of which the ideal scheduler starts fewer jobs is not scored."""
+MAX_AHEAD = 20
+"""How many jobs may start while an urgent job waits, for nine urgent jobs in ten, without lowering the score."""
 MIN_GAIN = 1.05
 """The factor by which keeping more slots must raise the limited starts, for the ideal scheduler to consider it."""
 
@@ -45,11 +48,13 @@ class Result:
     deployment: Deployment
     actual: StartCounts
     ideal: StartCounts
+    ahead: int
+    """How many jobs started while an urgent job waited, at the 90th percentile."""
     broken_promises: list[str]
 
     @property
     def score(self) -> float:
-        return round(_score(self.actual, self.ideal), 2)
+        return round(min(_score(self.actual, self.ideal), MAX_AHEAD / max(1, self.ahead)), 2)
 
     def change_from(self, recorded: Recorded) -> float:
         return round(self.score - recorded.score, 2)
@@ -57,7 +62,8 @@ class Result:
     def __str__(self) -> str:
         return (
             f"seed {self.deployment.seed} scores {self.score:.2f}, with {self.actual.limited} of {self.ideal.limited} limited "
-            f"and {self.actual.plain} of {self.ideal.plain} plain starts ({self.deployment})"
+            f"and {self.actual.plain} of {self.ideal.plain} plain starts, "
+            f"and {self.ahead} ahead of an urgent job ({self.deployment})"
         )
 
 
@@ -67,8 +73,15 @@ def measure(seed: int) -> Result:
     jobs = draw_jobs(deployment)
     observations = run_workers(deployment, jobs)
     actual = _count_starts(deployment, observations.starts)
-    closest = max(_ideal_counts(deployment, jobs), key=lambda ideal: _score(actual, ideal))
-    return Result(deployment, actual, closest, broken_promises(deployment, observations))
+    ideals = _ideal_counts(deployment, [job for job in jobs if job.task != "urgent"])
+    closest = max(ideals, key=lambda ideal: _score(actual, ideal))
+    return Result(
+        deployment,
+        actual,
+        closest,
+        _ahead_of_urgent(deployment, jobs, observations.starts),
+        broken_promises(deployment, observations),
+    )
 
 
 def read_scores() -> dict[int, Recorded]:
@@ -82,11 +95,11 @@ def write_scores(results: Iterable[Result]) -> None:
     """Replace the recorded scores. The numbers of starts show in a diff when one task pays for the other's gain."""
     with SCORES_FILE.open("w", encoding="utf-8", newline="") as file:
         writer = csv.writer(file, delimiter="\t", lineterminator="\n")
-        writer.writerow(["seed", "score", "limited", "plain", "deployment"])
+        writer.writerow(["seed", "score", "limited", "plain", "ahead", "deployment"])
         for result in results:
             limited = f"{result.actual.limited}/{result.ideal.limited}"
             plain = f"{result.actual.plain}/{result.ideal.plain}"
-            writer.writerow([result.deployment.seed, f"{result.score:.2f}", limited, plain, result.deployment])
+            writer.writerow([result.deployment.seed, f"{result.score:.2f}", limited, plain, result.ahead, result.deployment])
 
 
 def _score(actual: StartCounts, ideal: StartCounts) -> float:
@@ -117,3 +130,10 @@ def _ideal_counts(deployment: Deployment, jobs: Sequence[Job]) -> list[StartCoun
 def _count_starts(deployment: Deployment, starts: Iterable[Start]) -> StartCounts:
     by_task = Counter(start.job.task for start in starts if deployment.warm_up <= start.at < deployment.end)
     return StartCounts(by_task["limited"], by_task["plain"])
+
+
+def _ahead_of_urgent(deployment: Deployment, jobs: Sequence[Job], starts: Sequence[Start]) -> int:
+    times, positions = [start.at for start in starts], {start.job: position for position, start in enumerate(starts)}
+    urgent = [job for job in jobs if job.task == "urgent" and job.arrives_at >= deployment.warm_up]
+    counts = sorted(positions.get(job, len(starts)) - bisect_left(times, job.arrives_at) for job in urgent)
+    return counts[len(counts) * 9 // 10] if counts else 0
