@@ -8,6 +8,7 @@ import time
 from contextlib import closing
 
 import pytest
+from msgspec.structs import replace
 
 from rota import Rota
 from rota._utils.clock import SECOND, virtual_time
@@ -30,8 +31,8 @@ def slots():
 
 @pytest.fixture
 def attempt():
-    def new(*limits, as_rates=False, worker="current", start_by=math.inf):
-        job = Claimed("id", "task", "default", "{}", 1, 0, 1, 0, 0, None, 0, None)
+    def new(*limits, as_rates=False, worker="current", start_by=math.inf, priority=0):
+        job = replace(Claimed("id", "task", "default", "{}", 1, 0, 1, 0, 0, None, 0, None), priority=priority)
         partitions = tuple((limit, "") for limit in limits)
         made = Attempt(job, task, worker, () if as_rates else partitions)
         if as_rates:
@@ -50,6 +51,14 @@ def test_a_cooldown_releases_only_the_waiting_jobs_under_its_limit(slots, attemp
     slots.end(failing, Again(failure_of(OSError()), 0, Cooldown(("api",), 1)))
     assert [(each, type(outcome)) for each, outcome in slots.take_outcomes()] == [(failing, Again), (same, Released)]
     assert slots.next() is other
+
+
+def test_an_urgent_job_passes_the_prefetched_ones_whose_wait_still_counts(slots, attempt):
+    slots.add([attempt(), first := attempt(), second := attempt()])
+    second.waiting_since -= 60
+    slots.add([urgent := attempt(priority=9)])
+    assert slots.longest_wait() >= 60
+    assert [slots.next() for _ in range(3)] == [urgent, first, second]
 
 
 def test_only_a_job_that_has_started_outlives_a_forced_stop_and_only_until_it_returns(slots, attempt):

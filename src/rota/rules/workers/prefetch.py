@@ -18,6 +18,8 @@ _ROUND_TRIPS = 4
 """A worker prefetches as many jobs as it finishes during this many claims, so a job waits about that long for a slot."""
 _MIN_SECONDS, _MAX_SECONDS = 0.02, 0.2
 """The bounds of the time that `_ROUND_TRIPS` claims are assumed to take."""
+_FEW_JOBS = 8
+"""Prefetching so many jobs hardly delays an urgent one."""
 MAX_PREFETCH = 1_000
 MAX_PREFETCH_SIZE = 16 * 1024 * 1024
 """The approximate maximum of prefetched arguments, in characters, so that large jobs cannot fill a worker's memory."""
@@ -59,6 +61,18 @@ class Prefetch(Struct, frozen=True):
         if wanted == self.seconds:
             return self
         return replace(self, seconds=(3 * self.seconds + wanted) / 4)
+
+    def with_admit(self, took: float) -> Prefetch:
+        """Like `with_round_trip`, for a claim under limits, which takes up to six round trips.
+
+        An urgent job would wait for the jobs of `_ROUND_TRIPS` such claims, so the claim counts half, unless those are few.
+        Counting less would idle the slots while the next one blocks the dispatcher.
+
+        >>> [round(Prefetch(slots, job_seconds=0.05, seconds=0.1).with_admit(0.025).seconds, 2) for slots in (2, 16)]
+        [0.1, 0.09]
+        """
+        for_few_jobs = _FEW_JOBS * self.job_seconds / (_ROUND_TRIPS * self.slots)
+        return self.with_round_trip(max(took / 2, min(took, for_few_jobs)))
 
     def after(self, ended: int, seconds: float) -> Prefetch:
         """Return the estimate after `ended` jobs finished in `seconds`.

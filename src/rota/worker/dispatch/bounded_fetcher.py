@@ -10,6 +10,8 @@ from msgspec.structs import replace
 
 from rota.execution.attempt import Attempt
 from rota.model import AdmissionResult, Claimed, ClaimRequest, Permits, Released
+from rota.rules.limits.admission import HORIZON
+from rota.rules.limits.pacing import capped_horizon
 from rota.rules.options import MAX_INT32
 from rota.tasks.app_protocol import App
 from rota.worker.dispatch.completer import EndedAttempt
@@ -53,6 +55,8 @@ class BoundedFetcher(Fetcher):
         self._other_turn: tuple[str, int] | None = None
         """Whose turn it is in the claims that skip a queue."""
         self._skips = count()
+        self._horizon = HORIZON
+        """How far ahead claims reserve start times."""
         if slots.queue_slots:
             poller.ask_for_backup()
 
@@ -112,6 +116,9 @@ class BoundedFetcher(Fetcher):
             self._other_turn = used.queue_turn
             skipped = sorted(self._skipped)
             rotation.queue_turn = (skipped[next(self._skips) % len(skipped)], 0)  # they have missed their turns
+        if request.starts and (prefetch := self._slots.prefetch) is not None:
+            is_crowded = len(found.claimed) >= request.limit and 2 * self._slots.deferred > self._slots.capacity + prefetch
+            self._horizon = capped_horizon(self._horizon, is_crowded=is_crowded)
         super().observe_admission(self._widen(request), found)
         self._choose_skipped(request)
 
@@ -131,7 +138,8 @@ class BoundedFetcher(Fetcher):
         rotation = request.rotation
         if rotation is not None and rotation.weights and queues != not_full:
             rotation = replace(rotation, queue_turn=self._other_turn)
-        return replace(request, queues=queues, limit=limit, slots=min(request.slots, limit), rotation=rotation)
+        slots = min(request.slots, limit)
+        return replace(request, queues=queues, limit=limit, slots=slots, rotation=rotation, horizon=self._horizon)
 
     def _widen(self, request: ClaimRequest) -> ClaimRequest:
         """Return the request as the poller must see it, which would claim again at once for a queue that was left out."""

@@ -186,6 +186,9 @@ end
 -- are claimed. A start time within LAST_CALL is too near for a job that is still held.
 local HORIZON, LEAD, LAST_CALL = 100000, 50000, 25000
 
+-- Return LEAD or LAST_CALL for a claim that reserves start times `horizon` ahead.
+function Limits.scaled(span, horizon) return math.floor(horizon * span / HORIZON) end
+
 -- Return how many held jobs could start by the time `last`. With costs this is an estimate, which is at least one if any job
 -- could start.
 function Limits.starts_until(size, status, last)
