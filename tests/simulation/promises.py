@@ -89,6 +89,8 @@ class Run:
     """Whether a timeout or a shutdown may have ended its attempt first."""
     superseded: bool = False
     """Whether the store undid its claim, and a later run of the job has started."""
+    retries_at_once: bool = False
+    """Whether a step has failed whose retry has no delay, so that the next run may have the same claim."""
 
 
 @dataclass(eq=False)
@@ -212,7 +214,8 @@ class Promises:
         self.require(self.holds(run), f"claim: job {spec.number} started without its claim")
         lost = [each for each in earlier if each.returned and not self._may_lose(each)]
         self.require(not lost, f"outcome: job {spec.number} started again after it succeeded on a live worker")
-        self.require(all(each.claim != claim for each in earlier), f"claim: job {spec.number} started twice under one claim")
+        twice = [each for each in earlier if each.claim == claim and not (each.retries_at_once and each.worker == worker)]
+        self.require(not twice, f"claim: job {spec.number} started twice under one claim")
         self.require(not (spec.once and earlier), f"at most once: job {spec.number} started again")
         self.require(claim <= self.cancelled.get(id, claim), f"cancel: job {spec.number} was started after its cancellation")
         return run
