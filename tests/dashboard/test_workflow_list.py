@@ -56,6 +56,20 @@ def test_each_workflow_shows_its_step_its_wait_and_its_version(app: Rota, order)
     assert list(rows(app, "task=pack")) == [follower.id]
 
 
+@pytest.mark.parametrize(("in_step", "shown"), [(True, "charge step 2, failed"), (False, "After reserve")])
+def test_a_failed_workflow_names_the_step_of_its_last_uncaught_error(memory: Rota, in_step: bool, shown: str) -> None:
+    @memory.task(max_attempts=2, retry=0)
+    def order() -> None:
+        current_job().step("reserve", int)
+        if in_step or current_job().attempt == 1:
+            current_job().step("charge", int, "declined")
+        raise OSError
+
+    job = order.enqueue()
+    memory.drain()
+    assert shown in rows(memory, "state=failed")[job.id]
+
+
 def test_a_failed_workflow_names_the_step_that_gave_up(memory: Rota) -> None:
     @memory.task(max_attempts=1)
     def order() -> None:

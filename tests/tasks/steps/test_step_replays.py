@@ -478,7 +478,7 @@ def test_attempts_count_from_the_last_new_step(app):
             current_job().step(f"turn {n}", call, n)
 
     job = run_to_end(app, agent.enqueue())
-    assert (job.status, job.attempt, len(app.store.steps(job.id))) == ("failed", 2, 5)
+    assert (job.status, job.attempt, len(job.steps())) == ("failed", 2, 5)
     assert was_last == [False] * 6 + [True]
 
 

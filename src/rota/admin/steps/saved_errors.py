@@ -13,8 +13,8 @@ from rota.model import Failure, JobRow, Link, State
 from rota.model.control import Abandon
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE, is_missing
 from rota.rules.explain.waits import gathered
-from rota.rules.steps.names import ERROR, split_name
-from rota.rules.steps.replay import FailedTry
+from rota.rules.steps.names import ERROR, SEEN, split_name
+from rota.rules.steps.replay import FailedTry, read_mark
 from rota.stores.base import Store
 from rota.stores.previews import previews, whole_result
 
@@ -49,6 +49,14 @@ def stuck_step(store: Store, job: JobRow) -> str | None:
         if is_same_class and failure.message.startswith(f"{error.message or failure.type} ("):  # the job's run adds advice
             return split_name(link.name)[0]
     return None
+
+
+def uncaught_step(store: Store, job: JobRow) -> str | None:
+    """Return the step whose uncaught error has ended the job's last attempt."""
+    store = previews(store)
+    marks = [link for link in store.steps(job.id) if split_name(link.name) == ("", SEEN)][-_MAX_ERRORS:]
+    failures = (read_mark(whole_result(store, link) or "{}").failed for link in marks)
+    return next((failed[1] for failed in failures if failed is not None and failed[0] == job.claim), None)
 
 
 def repair_of(store: Store, job: JobRow, links: Sequence[Link], step: str) -> Repair | None:

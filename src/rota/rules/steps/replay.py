@@ -45,7 +45,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """Facts that a step's value has no room for, stored under the tag `SEEN`.
 
     Under a step's name, a mark is the place at which one of its tries ended. Without a name, it describes the run. A job whose
-    steps are all called by the task function itself, and not inside each other, has marks only after a conflict or a block.
+    steps are all called by the task function itself, and not inside each other, has marks only after a failure or a block.
     """
 
     tries: int = 0
@@ -77,6 +77,8 @@ class Mark(Struct, frozen=True, omit_defaults=True):
     """By step, how many of its calls in a row have ended in a transaction conflict."""
     postponed: list[str] = []
     """The steps that are saved only with the task's block or transaction. After a rollback, they run before saved steps."""
+    failed: tuple[int, str] | None = None
+    """A claim, and the step whose uncaught error has ended it. Only pages read this."""
 
 
 class StoredError(NamedTuple):
