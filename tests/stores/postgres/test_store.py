@@ -14,11 +14,16 @@ import pytest
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
 from rota.errors import StoreError
-from rota.model import ClaimRequest, Completion, Failed, Failure, NewJob, State, Succeeded, Transition
+from rota.model import ClaimRequest, Completion, Dependency, Failed, Failure, NewJob, State, Succeeded, Transition
+from rota.model.workflows import Message
+from rota.rules.messages import inbox_name
+from rota.rules.steps.names import SIGNAL, stored_name
 from rota.stores import open_store
 from rota.stores.base import Store
+from rota.stores.base.dialect import Row
 from rota.stores.postgres import health, ranges
 from rota.stores.postgres.pool import PlanMode
+from rota.stores.sql.database import Run, execute
 from rota.testing.contract.channel_helpers import notified
 from rota.testing.contract.helpers import NOW
 from rota.testing.limit_cases import DeclaredLimits
@@ -69,6 +74,40 @@ def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pyte
     claimed = []
     assert round_trips(store, lambda: claimed.extend(store.admit(request, limits, NOW + SECOND).claimed)) == 6
     assert [each.id for each in claimed] == [jobs[1].id]
+
+
+def test_a_statement_whose_rows_nobody_reads_takes_no_round_trip(store: Store) -> None:
+    store.insert([parent := job(), NewJob(new_id(), "t", "q", "{}", sequence="s")])
+    follower = NewJob(new_id(), "t", "q", "{}", after=(Dependency(parent.id, True),))
+    in_sequence = NewJob(new_id(), "t", "q", "{}", sequence="s")
+    assert round_trips(store, lambda: store.insert([follower]), "custom") == 5
+    assert round_trips(store, lambda: store.insert([in_sequence]), "custom") == 7
+    assert round_trips(store, lambda: store.signal(parent.id, stored_name("paid", SIGNAL), "1")) == 3
+    assert round_trips(store, lambda: store.post(Message(parent.id, inbox_name("user"), "1", 10_000))) == 5
+
+
+@pytest.mark.parametrize("count", [1, 15, 16, 40])
+def test_commands_run_in_order_before_the_next_query(store: Store, count: int) -> None:
+    store.insert(jobs := [job() for _ in range(count + 1)])
+
+    def delete_all_but_one(run: Run) -> list[Row]:
+        for each in jobs[1:]:
+            execute(run, "delete_waiting", {"ids": [each.id]})
+        return run("unfinished_ids", {"ids": [each.id for each in jobs]})
+
+    assert [str(id) for (id,) in database_of(store).transaction(delete_all_but_one)] == [jobs[0].id]
+
+
+def test_a_command_that_fails_with_the_commit_rolls_the_transaction_back(store: Store) -> None:
+    store.insert([kept := job()])
+
+    def fail(run: Run) -> None:
+        execute(run, "delete_waiting", {"ids": [kept.id]})
+        execute(run, "set_lock_timeout", {"timeout": "never"})
+
+    with pytest.raises(StoreError, match="lock_timeout"):
+        database_of(store).transaction(fail)
+    assert len(store.get([kept.id])) == 1
 
 
 def test_even_the_smallest_jobs_are_claimed_within_their_pages(store: Store) -> None:

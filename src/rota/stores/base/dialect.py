@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 from collections.abc import Generator, Mapping, Sequence
 from functools import cached_property
-from typing import Any, Protocol, TypeVar
+from typing import Any, NamedTuple, Protocol, TypeVar
 
 from rota.errors import ConfigError, StoreError
 
@@ -177,3 +177,13 @@ Call = tuple[str, Params]
 
 Steps = Generator[Call, list[Row], T]
 """A generator that yields queries to run in one transaction, receives the rows of each, and returns a result."""
+
+
+class Command(NamedTuple):
+    """A `Call` whose rows nobody reads. Steps that yield one do not use what they are sent back.
+
+    A transaction may send it together with its next query or its commit, which then raises the command's error.
+    """
+
+    query: str
+    params: Params

@@ -196,7 +196,7 @@ class PostgresDatabase:
     def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
         def attempt(session: Session) -> T:
             tx = Transaction(session, self._ranges.adapt, durable=True)
-            result = func(tx.run)
+            result = func(tx)
             tx.commit()
             return result
 

@@ -7,11 +7,15 @@ from contextlib import contextmanager
 
 import psycopg
 
-from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.base.dialect import Call, Command, Params, Row
 from rota.stores.postgres.jit import POOLED_SETTINGS
 from rota.stores.postgres.pipeline import Pipeline
 from rota.stores.postgres.queries import Queries
 from rota.stores.postgres.stalled import idle_timeout_call
+from rota.stores.sql.database import PipelinedRun
+
+_MAX_QUEUED = 16
+"""The most commands that wait to be sent. It bounds the memory of a transaction that writes many chunks."""
 
 
 class Session:
@@ -74,7 +78,7 @@ class Session:
         return self._pipeline.driver()
 
 
-class Transaction:
+class Transaction(PipelinedRun):
     """A transaction over several round trips. BEGIN is sent with the first and COMMIT with the last.
 
     If not `durable`, the commit does not wait for the disk. Postgres aborts the transaction if this process stalls inside it.
@@ -88,17 +92,24 @@ class Transaction:
         self._adapt = adapt
         self._settings = idle_timeout_call(durable)
         self._begun = False
+        self._queued: list[Command] = []
 
-    def run(self, query: str, params: Params) -> list[Row]:
+    def __call__(self, query: str, params: Params, /) -> list[Row]:
         return self.send([(query, params)])[0]
 
+    def queue(self, command: Command) -> None:
+        self._queued.append(command)
+        if len(self._queued) >= _MAX_QUEUED:
+            self.send([])
+
     def send(self, calls: Sequence[Call]) -> list[list[Row]]:
-        calls = self._adapt(calls)
+        queued, self._queued = self._queued, []
+        calls = self._adapt([*queued, *calls])
         if self._begun:
-            return self._session.send(calls)
+            return self._session.send(calls)[len(queued) :]
         self._begun = True
         results = self._session.send([("begin", {}), self._settings, *calls])
-        return results[1:]  # drops the result of BEGIN; the pipeline has already discarded that of `_settings`
+        return results[1 + len(queued) :]  # 1 is for BEGIN; the pipeline has already discarded the result of `_settings`
 
     def send_and_commit(self, calls: Sequence[Call]) -> list[list[Row]]:
         results = self.send([*calls, ("commit", {})])
@@ -107,5 +118,5 @@ class Transaction:
 
     def commit(self) -> None:
         """Commit, unless `send_and_commit` has done so."""
-        if self._begun:
+        if self._begun or self._queued:
             self.send_and_commit([])

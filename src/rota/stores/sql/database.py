@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Sequence
 from typing import Protocol, TypeVar
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
-from rota.stores.base.dialect import Call, Dialect, Params, Row, Steps
+from rota.stores.base.dialect import Call, Command, Dialect, Params, Row, Steps
 from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.waiters import JobWatch
 
@@ -23,12 +24,35 @@ Send = Callable[[Sequence[Call]], list[list[Row]]]
 """Runs several named queries in one round trip, inside the current transaction."""
 
 
+class PipelinedRun(ABC):
+    """A `Run` for which each query costs a round trip, and which can save those of commands."""
+
+    @abstractmethod
+    def __call__(self, query: str, params: Params, /) -> list[Row]: ...
+
+    @abstractmethod
+    def queue(self, command: Command) -> None:
+        """Send the command ahead of the next query or of the commit, in the same round trip."""
+
+
+def execute(run: Run, query: str, params: Params) -> None:
+    """Run a query whose rows nobody reads, as a `Command`. Do not change `params` afterwards."""
+    if isinstance(run, PipelinedRun):
+        run.queue(Command(query, params))
+    else:
+        run(query, params)
+
+
 def run_steps(run: Run, steps: Steps[T]) -> T:
     """Run each query that `steps` yields, send the rows back into the generator, and return the generator's result."""
     try:
         call = next(steps)
         while True:
-            call = steps.send(run(*call))
+            if isinstance(call, Command):
+                execute(run, *call)
+                call = steps.send([])
+            else:
+                call = steps.send(run(*call))
     except StopIteration as stop:
         result: T = stop.value
         return result

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import NEVER, Inserted, NewJob
 from rota.model.batches import Group, group_in
-from rota.stores.base.dialect import Call, Params, Steps
+from rota.stores.base.dialect import Call, Command, Params, Steps
 from rota.stores.shared.chunks import has_options, is_linked
 from rota.stores.sql import rows
 
@@ -79,7 +79,7 @@ class NewItems:
         for group, items in self._groups.items():
             if candidates := [(start_order, id) for start_order, id in items if id in added]:
                 _, leader = min(candidates)
-                yield "start_full_batch", {**group_params(group, self._now), "job_id": leader}
+                yield Command("start_full_batch", {**group_params(group, self._now), "job_id": leader})
 
 
 def group_params(group: Group, now: Micros | None) -> Params:

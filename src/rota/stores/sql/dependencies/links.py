@@ -26,10 +26,10 @@ from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
 from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
-from rota.stores.base.dialect import Row, Steps, postgres_state
+from rota.stores.base.dialect import Command, Row, Steps, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches.items import NewItems
-from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.database import Run, execute, run_steps
 from rota.stores.sql.rows import as_dict, as_json
 
 T = TypeVar("T")
@@ -114,7 +114,7 @@ class Linker:
         sequences = {id: name for id in ids if (name := self._linked[id].sequence) is not None}
         links = yield from _join_sequences(sequences)
         for batch in batches([id for id in ids if id in self._halting]):
-            yield "set_halt", {"ids": batch}
+            yield Command("set_halt", {"ids": batch})
         for id in ids:
             for n, each in enumerate(self._linked[id].parents, 1):
                 comes_later = each.parent in order and order[each.parent] >= order[id]  # it could form a cycle
@@ -134,7 +134,7 @@ def link_children(job: str, name: str, children: Sequence[str], numbers: Iterabl
     numbered = enumerate(children, 1) if numbers is None else zip(numbers, children, strict=True)
     links = [NewLink(job, name, n, child, output=True) for n, child in numbered]
     yield from _put_links(links, own=set(children), callers=False, count=False)
-    yield "add_waits", {"job_id": job, "number": len(links)}
+    yield Command("add_waits", {"job_id": job, "number": len(links)})
 
 
 def retry_finished(
@@ -158,7 +158,7 @@ def retry_finished(
     level = dict(finished)
     while level:
         sequence_rows = run("finished_sequences", {"ids": list(level)})
-        run("keep_outcomes", {"ids": list(level)})
+        execute(run, "keep_outcomes", {"ids": list(level)})
         requeued = {id for id, *_ in run("retry_finished", {"ids": list(level), "now": now})}
         ids = sorted(requeued)
         retried += ids
@@ -166,7 +166,7 @@ def retry_finished(
         with releasing_ids(run, ids):
             # Delete each signal whose value the job rejected, together with the wait for it.
             for id, mark in run("delete_rejections", {"ids": ids, "name": stored_name("", REJECTED)}):
-                run("delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
+                execute(run, "delete_named", {"job_id": id, "names": [wait_mark(mark, SIGNAL)]})
             if restart is None:
                 delete_steps(run, [id for id in ids if fresh or level[id] is State.SUCCEEDED])
             else:
@@ -174,7 +174,7 @@ def retry_finished(
                 restart = None
         deleted_waits = run("delete_waits", {"ids": ids, "name": CAUGHT} | TAGS)
         had_gather_wait.update(id for id, name in deleted_waits if name.endswith(TAGS[GATHER]))
-        run("delete_predecessors", {"ids": ids})
+        execute(run, "delete_predecessors", {"ids": ids})
         reopened_in_level = [new_link(*row) for row in run("reopen_links", {"ids": ids, "name": CAUGHT})]
         reopened += reopened_in_level
         level = _lock_repeated(run, _repeatable_children(run, reopened_in_level))
@@ -189,16 +189,20 @@ def retry_finished(
     # Store the links, and make the jobs wait for them.
     if reopened:
         reopened = _without_parents_behind(run, _following_newest(run, reopened), halted)
-        run("restore_outcomes", {"ids": retried})
+        execute(run, "restore_outcomes", {"ids": retried})
     all_links = reopened + predecessor_links
     run_steps(run, _put_links(all_links, own=(), callers=False))
     if reopened:
-        run("mark_missing_children", {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE})
+        execute(
+            run,
+            "mark_missing_children",
+            {"ids": retried, "reason": MISSING, "once": AT_MOST_ONCE, "leads_to_once": LEADS_TO_ONCE},
+        )
     if linked_jobs := [id for (id,) in run("linked_jobs", {"ids": retried})]:
         # A job with a link to a parent or a predecessor has to wait in any case.
         had_gather_wait.difference_update(link.job for link in all_links if link.name == AFTER)
-        run("count_waits", {"ids": linked_jobs})
-        run("begin_waiting", {"ids": [id for id in linked_jobs if id not in had_gather_wait]})
+        execute(run, "count_waits", {"ids": linked_jobs})
+        execute(run, "begin_waiting", {"ids": [id for id in linked_jobs if id not in had_gather_wait]})
     return retried
 
 
@@ -219,11 +223,11 @@ def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
     deleted = _message_arrivals(before) - _message_arrivals(run("message_arrivals", params))
     for job, name, arrival, value in id_records:
         if (job, arrival) in deleted:
-            run("delete_named", {"job_id": job, "names": [name]})
+            execute(run, "delete_named", {"job_id": job, "names": [name]})
             # If the message was posted to a key, the value names the lasting key that also records its id.
             if lasting_key := msgspec.json.decode(value):
                 key, holder, *_ = lasting_key
-                run("delete_key", {"task": NO_TASK, "key": key, "job_id": holder})
+                execute(run, "delete_key", {"task": NO_TASK, "key": key, "job_id": holder})
 
 
 def _message_arrivals(rows: Iterable[Row]) -> set[tuple[str, Micros]]:
@@ -234,9 +238,9 @@ def _message_arrivals(rows: Iterable[Row]) -> set[tuple[str, Micros]]:
 def delete_steps(run: Run, ids: list[str]) -> None:
     """Delete the steps, signals, stream items and versions of these jobs."""
     if ids:
-        run("delete_steps", {"ids": ids} | TAGS)
-        run("clear_streams", {"ids": ids} | TAGS)
-        run("forget_versions", {"ids": ids})
+        execute(run, "delete_steps", {"ids": ids} | TAGS)
+        execute(run, "clear_streams", {"ids": ids} | TAGS)
+        execute(run, "forget_versions", {"ids": ids})
 
 
 def forget(run: Run, ids: list[str], restart: Restart) -> None:
@@ -249,13 +253,13 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
         for old, new in restart.signals:
             kept += [(new, value, arrival) for value, arrival in run("take_signal", {"job_id": id, "name": old})]
         for names in batches(list(restart.names)):
-            run("delete_named", {"job_id": id, "names": names})
+            execute(run, "delete_named", {"job_id": id, "names": names})
         for name, value, arrival in kept:
-            run("keep_signal", {"job_id": id, "name": name, "result": value})
-            run("set_arrival", {"job_id": id, "name": name, "until": arrival})
+            execute(run, "keep_signal", {"job_id": id, "name": name, "result": value})
+            execute(run, "set_arrival", {"job_id": id, "name": name, "until": arrival})
         for name, first, last in restart.items:
-            run("clear_items", {"job_id": id, "name": name, "number": first, "until": last})
-    run("forget_versions", {"ids": ids})
+            execute(run, "clear_items", {"job_id": id, "name": name, "number": first, "until": last})
+    execute(run, "forget_versions", {"ids": ids})
 
 
 def reopen_followers(run: Run, retried: list[str]) -> list[str]:
@@ -291,7 +295,7 @@ def reopen_followers(run: Run, retried: list[str]) -> list[str]:
         links.append(link)
     run_steps(run, _put_links(links, own=retried_ids, callers=False))
     followers = list({link.job for link in links})
-    run("count_waits", {"ids": followers})
+    execute(run, "count_waits", {"ids": followers})
     return followers
 
 
@@ -342,7 +346,7 @@ def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[s
     is_behind = cache(partial(_is_behind_in_sequence, run))
     closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.parent)}
     for link in closed:
-        run("close_link", {"job_id": link.job, "number": link.n})
+        execute(run, "close_link", {"job_id": link.job, "number": link.n})
     return [link for link in links if link not in closed]
 
 
@@ -399,12 +403,12 @@ def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, cou
             is_worth_retrying = yield "await_briefly_locked", {"ids": list(parents - awaited)}
             if not is_worth_retrying:
                 break
-        yield "put_links", {"entries": links_json(batch, awaited), "count": count}
+        yield Command("put_links", {"entries": links_json(batch, awaited), "count": count})
 
 
 def _begin_waiting(ids: list[str]) -> Steps[None]:
-    yield "count_waits", {"ids": ids}
-    yield "begin_waiting", {"ids": ids}
+    yield Command("count_waits", {"ids": ids})
+    yield Command("begin_waiting", {"ids": ids})
 
 
 def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
@@ -444,5 +448,5 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
             places[id] = (name, ticket + 1)
             if predecessor is not None:
                 links.append(NewLink(id, AFTER, 0, predecessor))
-        yield "set_tickets", {"ids": batch, "entries": as_json(places)}
+        yield Command("set_tickets", {"ids": batch, "entries": as_json(places)})
     return links

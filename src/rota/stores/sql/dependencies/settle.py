@@ -28,7 +28,7 @@ from rota.rules.dependencies import ABANDONED, DELETED, cancel_reason
 from rota.rules.messages import envelope_name
 from rota.stores.base.dialect import Call
 from rota.stores.sql.batches.items import start_calls
-from rota.stores.sql.database import Database, Run, Send, run_steps
+from rota.stores.sql.database import Database, Run, Send, execute, run_steps
 from rota.stores.sql.dependencies.links import NewLink, links_json, new_link
 from rota.stores.sql.keys.debounce import supersede_steps
 from rota.stores.sql.messages.envelopes import hand_over
@@ -240,7 +240,7 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
     # Shielded children are locked too, because a shield must not delay a cancellation.
     children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
     cancel_waiting(run, [id for id, is_running, is_locked in children if is_locked and not is_running], ABANDONED, now)
-    run("request_cancel", {"ids": [id for id, is_running, is_locked in children if is_locked and is_running]})
+    execute(run, "request_cancel", {"ids": [id for id, is_running, is_locked in children if is_locked and is_running]})
     busy = {id for id, _, is_locked in children if not is_locked}
     return [link for link in links if link.parent not in busy]
 
@@ -258,7 +258,7 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
     # A predecessor that has halted its sequence is finished, but its successor must still wait for it. So it counts as awaited.
     if unmarked_predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
         awaited.update(id for (id,) in run("lock_halted", {"ids": unmarked_predecessors}))
-    run("put_links", {"entries": links_json(links, awaited), "count": False})
+    execute(run, "put_links", {"entries": links_json(links, awaited), "count": False})
     if locked_predecessors := [link.parent for link in links if link.n == 0 and link.parent in awaited]:
         run_steps(run, supersede_steps(locked_predecessors, now))
     busy: set[str] = set()
@@ -270,7 +270,7 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
 def _delete_orphans(run: Run, jobs: set[str]) -> None:
     """Delete the links of each job in `jobs` that no longer exists. They were kept only to cancel the job's children."""
     if jobs and (gone := jobs - {id for (id,) in run("existing_ids", {"ids": list(jobs)})}):
-        run("delete_links", {"ids": list(gone), "name": _ENVELOPE})
+        execute(run, "delete_links", {"ids": list(gone), "name": _ENVELOPE})
 
 
 def one_by_one(send: Send) -> Run:

@@ -9,7 +9,7 @@ from msgspec.structs import asdict, astuple
 from rota._utils.clock import Micros
 from rota.model import HistoryRange, HistoryRow
 from rota.stores.sql import rows
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import Run, execute
 from rota.stores.sql.feature import SqlFeature
 
 
@@ -43,9 +43,9 @@ class SqlHistory(SqlFeature):
 
 def _write_history(run: Run, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
     if delete:
-        run("delete_history", {"ranges": _as_json(delete)})
+        execute(run, "delete_history", {"ranges": _as_json(delete)})
     if put:
-        run("put_history", {"entries": _as_json(put)})
+        execute(run, "put_history", {"entries": _as_json(put)})
 
 
 def _as_json(records: Sequence[HistoryRange | HistoryRow]) -> str:

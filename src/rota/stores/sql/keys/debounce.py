@@ -7,7 +7,7 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.model import NewJob
 from rota.rules.keys.debounce import debounced_due
-from rota.stores.base.dialect import Steps
+from rota.stores.base.dialect import Command, Steps
 from rota.stores.sql.batches.items import start_calls
 from rota.stores.sql.keys.locks import wait_for_lock
 from rota.stores.sql.rows import as_json
@@ -32,7 +32,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     assert now is not None
     # `has_started` is true if the job runs or may have steps. Such a job cannot be overwritten, so it gives up its key.
     if has_started:
-        yield "release_key", {"ids": [id]}
+        yield Command("release_key", {"ids": [id]})
         return None
     wanted = now + job.delay if job.run_at is None else job.run_at
     max_due = None if job.max_delay is None else created_at + job.max_delay
@@ -41,21 +41,21 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     if expires_at is None and job.expires is not None:
         expires_at = max(due, now) + job.expires
     changes = {"job_id": id, "run_at": due, "max_due": max_due, "expires_at": expires_at, "number": calls}
-    yield "replace_waiting", changes | {"jobs": as_json([astuple(job)]), "now": now}
+    yield Command("replace_waiting", changes | {"jobs": as_json([astuple(job)]), "now": now})
     for call in start_calls([job.context], now, id):
         yield call
     if callers:
         # Skip the recheck of the partition below, because every claim under the limit would then wait for the caller's lock.
         # The job is locked already, but on Postgres `lock_holder` also notifies the workers.
-        yield "lock_holder", key
+        yield Command("lock_holder", key)
         return str(id)
     # The overwritten job may not use the capacity for which it was requeued, so the partition must look for another held job.
     if held_limit is not None:
-        yield "recheck_partitions", {"partitions": as_json([(held_limit, held_key)]), "now": now}
+        yield Command("recheck_partitions", {"partitions": as_json([(held_limit, held_key)]), "now": now})
     # If the overwritten job led a batch, that batch may still be full and need a new leader.
     for call in start_calls([leader_context], now):
         yield call
-    yield "notify_enqueued", {}
+    yield Command("notify_enqueued", {})
     return str(id)
 
 
@@ -74,7 +74,7 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
             if locked and (yield from supersede_steps([predecessor], now)):
                 return
         # The predecessor stays, so the new job waits for it. This query takes the predecessor's id as `job_id`.
-        yield "link_predecessor", {"job_id": predecessor, "successor": job.id}
+        yield Command("link_predecessor", {"job_id": predecessor, "successor": job.id})
     elif callers:
         # Above `read committed`, the caller's snapshot may hide a predecessor. A placeholder link then makes `promote` look for
         # one.
@@ -83,8 +83,8 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
             return
     else:
         return
-    yield "count_waits", {"ids": [job.id]}
-    yield "begin_waiting", {"ids": [job.id]}
+    yield Command("count_waits", {"ids": [job.id]})
+    yield Command("begin_waiting", {"ids": [job.id]})
 
 
 def supersede_steps(locked: list[str], now: Micros | None) -> Steps[bool]:
@@ -94,9 +94,9 @@ def supersede_steps(locked: list[str], now: Micros | None) -> Steps[bool]:
     if not successors:
         return False
     if partitions := (yield "last_held_by", {"ids": list(successors)}):
-        yield "recheck_partitions", {"partitions": as_json(sorted(set(map(tuple, partitions)))), "now": now}
+        yield Command("recheck_partitions", {"partitions": as_json(sorted(set(map(tuple, partitions)))), "now": now})
     for id, successor in successors.items():
-        yield "redirect_followers", {"job_id": id, "successor": successor}
-        yield "finalize", {"ids": [id], "state": "cancelled", "reason": f"superseded by job {successor}", "now": now}
-        yield "set_superseded_by", {"job_id": id, "successor": successor}
+        yield Command("redirect_followers", {"job_id": id, "successor": successor})
+        yield Command("finalize", {"ids": [id], "state": "cancelled", "reason": f"superseded by job {successor}", "now": now})
+        yield Command("set_superseded_by", {"job_id": id, "successor": successor})
     return True

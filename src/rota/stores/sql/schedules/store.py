@@ -22,9 +22,9 @@ from rota.model import (
     ScheduleRow,
     StoredSchedule,
 )
-from rota.stores.base.dialect import Call, Params, Steps
+from rota.stores.base.dialect import Call, Command, Params, Steps
 from rota.stores.shared.schedules import decode_all, encode, revised
-from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.database import Run, execute, run_steps
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.insert import add, key_order
 from rota.stores.sql.rows import as_json
@@ -92,15 +92,15 @@ class SqlSchedules(SqlFeature):
         def write(run: Run) -> None:
             for columns in map(_columns, schedules):
                 if not run("add_stored_schedule", columns):
-                    run("update_stored_schedule", columns)
+                    execute(run, "update_stored_schedule", columns)
 
         self._database.under_transfer_lock(seal, write)
 
     def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
         def write(run: Run) -> None:
             for row in schedules:
-                run("delete_schedule", {"task": row.task, "name": row.name})
-                run("add_schedule", asdict(row))
+                execute(run, "delete_schedule", {"task": row.task, "name": row.name})
+                execute(run, "add_schedule", asdict(row))
 
         self._database.under_transfer_lock(seal, write)
 
@@ -123,19 +123,19 @@ def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -
         after = change(before, current_time)
         if after.declared != before.declared:
             if after.declared is None:
-                yield "delete_schedule", named
+                yield Command("delete_schedule", named)
             elif not (yield _swap(before.declared, after.declared)):
                 continue  # a worker has advanced the schedule meanwhile
         if after.stored is None and texts:
-            yield "delete_stored_schedule", named
+            yield Command("delete_stored_schedule", named)
         elif after.stored is not None and not texts:
             if not (yield "add_stored_schedule", _columns(revised(after.stored))):
                 continue  # another transaction has added it meanwhile
         elif after.stored is not None and after.stored != before.stored:
-            yield "update_stored_schedule", _columns(revised(after.stored))
+            yield Command("update_stored_schedule", _columns(revised(after.stored)))
         elif after.declared == before.declared:
             return False  # neither the stored nor the declared schedule has changed
-        yield "notify_enqueued", {}
+        yield Command("notify_enqueued", {})
         return True
 
 

@@ -18,10 +18,10 @@ from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
-from rota.stores.base.dialect import Params, Row, Steps
+from rota.stores.base.dialect import Command, Params, Row, Steps
 from rota.stores.base.steps import has_page, pages
 from rota.stores.shared.chunks import chunked
-from rota.stores.sql.database import Run, Send, run_steps
+from rota.stores.sql.database import Run, Send, execute, run_steps
 from rota.stores.sql.dependencies.links import link_children
 from rota.stores.sql.insert import add
 
@@ -137,7 +137,7 @@ def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
     suffix = AT_MOST_ONCE
     while gathers:
         for job, name in sorted(map(tuple, gathers)):
-            run("mark_gather", {"job_id": job, "name": name, "mark": name + suffix})
+            execute(run, "mark_gather", {"job_id": job, "name": name, "mark": name + suffix})
         suffix = LEADS_TO_ONCE
         gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": suffix})
 
@@ -176,7 +176,7 @@ def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
 
     A marked job no longer expires, and its links are processed when the job ends.
     """
-    yield "mark_steps", claim_params(worker, job, claim)
+    yield Command("mark_steps", claim_params(worker, job, claim))
 
 
 def claim_params(worker: str, job: str, claim: int) -> Params:

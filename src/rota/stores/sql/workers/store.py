@@ -13,7 +13,7 @@ from rota.model import HeartbeatResult, Lost, Reaped, Report, Start, StartResult
 from rota.rules import dependencies
 from rota.stores.base.dialect import Call
 from rota.stores.sql import migrate, rows, transitions
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import Run, execute
 from rota.stores.sql.dependencies.settle import settle_if_pending
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.steps import save
@@ -33,7 +33,7 @@ class SqlWorkers(SqlFeature):
     def leave(self, worker: str, now: Micros | None = None) -> None:
         def leave(run: Run) -> None:
             transitions.leave(run, worker, now)
-            run("delete_outdated", {"worker": worker})
+            execute(run, "delete_outdated", {"worker": worker})
 
         self._skipped_by.pop(worker, None)
         self._database.set_idle(worker, False)
