@@ -399,3 +399,17 @@ def test_a_dropped_result_is_no_success(app: Rota) -> None:
         1,
         0,
     ]
+
+
+@pytest.mark.parametrize(
+    ("text", "error"), [(b"y\n", "no header names a parameter"), (b"\0\n", "a NUL character"), (b"y", "line 1 has over")]
+)
+def test_a_pipe_is_read_only_up_to_its_first_fault(app: Rota, monkeypatch: pytest.MonkeyPatch, text: bytes, error: str) -> None:
+    class Endless(io.BytesIO):
+        def read(self, size: int | None = -1) -> bytes:
+            assert self.tell() < 200_000
+            return super().read(size)
+
+    monkeypatch.setattr("rota.files.text.MAX_LINE", 1_000)
+    pipe: Any = Endless(text * 1_000_000)
+    assert error in send(app, pipe, "count", status=1).output

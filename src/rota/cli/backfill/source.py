@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import hashlib
+import math
 import stat
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any, BinaryIO, cast
+from typing import IO, Any, BinaryIO, cast
 
 import click
 from msgspec.structs import replace
@@ -25,25 +26,63 @@ from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.task import BoundTask
 
 _MAX_REPORTED = 10
+_BLOCK = 1 << 16
 _CHUNK_ROWS, _CHUNK_SIZE = 1_000, 4_000_000
 """The most rows, and characters of arguments, in one transaction."""
 
 
 @contextmanager
 def snapshot(path: str) -> Iterator[BinaryIO]:
-    """Yield a temporary copy of a file or of stdin, so that every pass reads the rows that were checked."""
-    with tempfile.TemporaryFile() as copy:
-        try:
-            with click.open_file(path, "rb") as file:
-                before = _version(path)
-                while block := file.read(1 << 20):
-                    copy.write(block)
-                copy.flush()
+    """Yield a temporary copy of a file or of stdin, so that every pass reads the rows that were checked.
+
+    A regular file is copied at once. Other input may never end, so it is copied only as far as it is read.
+    """
+    with ExitStack() as stack:
+        with _copying(path):
+            file = stack.enter_context(click.open_file(path, "rb"))
+            copy = _Copy(path, file, stack.enter_context(tempfile.TemporaryFile()))
+            if (before := _version(path)) is not None:
+                copy.extend(math.inf)
                 if _version(path) != before:
                     raise click.ClickException(f"{path} changed while it was read: wait until it is complete")
-        except OSError as error:
-            raise click.ClickException(f"cannot copy {path} to {tempfile.gettempdir()}: {error.strerror}") from None
         yield cast(BinaryIO, copy)
+
+
+class _Copy:
+    """A seekable copy of a stream, which grows as it is read."""
+
+    def __init__(self, path: str, source: IO[bytes], copy: IO[bytes]) -> None:
+        self._path, self._source, self._copy = path, source, copy
+        self._size = self._position = 0
+        self._is_complete = False
+
+    def seek(self, position: int) -> None:
+        self._position = position
+
+    def read(self, size: int) -> bytes:
+        self.extend(self._position + size)
+        self._copy.seek(self._position)
+        block = self._copy.read(size)
+        self._position += len(block)
+        return block
+
+    def extend(self, size: float) -> None:
+        """Copy the source until it ends, or until the copy has `size` bytes."""
+        while not self._is_complete and self._size < size:
+            with _copying(self._path):
+                block = self._source.read(_BLOCK)
+                self._is_complete = not block
+                self._copy.seek(self._size)
+                self._size += self._copy.write(block)
+                self._copy.flush()
+
+
+@contextmanager
+def _copying(path: str) -> Iterator[None]:
+    try:
+        yield
+    except OSError as error:
+        raise click.ClickException(f"cannot copy {path} to {tempfile.gettempdir()}: {error.strerror}") from None
 
 
 def _version(path: str) -> tuple[int, int] | None:
