@@ -17,6 +17,7 @@ pytestmark = pytest.mark.slow
 WRONG = {"int": 5, "huge": 10**5000, "list": [10**5000], "dict": {"id": 1}, "object": object()}
 CALLS: dict[str, Callable[[Any, Any], object]] = {
     "status": lambda app, value: app.jobs(status=value),
+    "task": lambda app, value: app.jobs(task=value),
     "move": lambda app, value: app.change(value, [app.send("noop").id]),
     "where": lambda app, value: app.change_all(Transition.CANCEL, value),
     "where=": lambda app, value: app.edit_all(value, priority=1),

@@ -88,3 +88,10 @@ def test_a_worker_name_that_a_store_would_reject_is_escaped(
         finally:
             worker.stop()
     assert "has a NUL" in caplog.text
+
+
+@pytest.mark.parametrize("option", ["delay", "expires", "timeout", "key_until"])
+def test_a_duration_that_is_too_long_to_print_is_a_config_error(option: str) -> None:
+    options: dict[str, Any] = {option: 10**5000}
+    with Rota("memory://") as app, pytest.raises(ConfigError, match=f"{option}=<an integer of over"):
+        app.named("a").using(key="k", **options)

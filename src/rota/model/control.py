@@ -11,6 +11,7 @@ from typing import Any
 from rota._utils.celery_hints import hint_keywords
 from rota._utils.clock import SECOND, Micros, to_time_left
 from rota._utils.durations import format_duration
+from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.model.outcomes import Cause
 
@@ -112,7 +113,7 @@ class Snooze(JobControl):
 
 def _checked_limit(limit: object) -> bool | str:
     if not isinstance(limit, bool | str):
-        raise ConfigError(f"limit={limit!r}: pass True, or the name of one of the task's limits")
+        raise ConfigError(f"limit={safe_repr(limit)}: pass True, or the name of one of the task's limits")
     return limit
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any, Protocol
 
+from rota._utils.text import safe_repr
 from rota.errors import ConfigError
 from rota.rules.options import check_name
 
@@ -30,7 +31,7 @@ def task_name(task: Any) -> str:
     # A Django task of another backend's class has the function's bare name as `name`.
     name = task if isinstance(task, str) else getattr(task, "module_path", None) or getattr(task, "name", None)
     if not isinstance(name, str):
-        raise ConfigError(f"task={task!r} is not a task: pass the task, without `using`, or its name")
+        raise ConfigError(f"task={safe_repr(task)} is not a task: pass the task, without `using`, or its name")
     return check_name("task", name)
 
 
