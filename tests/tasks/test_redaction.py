@@ -9,14 +9,14 @@ from msgspec import Struct
 from msgspec.structs import replace
 from typing_extensions import TypeAliasType
 
-from rota import ConfigError, Limit
+from rota import ConfigError, Limit, Rota
 from rota.admin import failure_groups
 from rota.codec.previews import Cut
 from rota.mail import Mailer, compose
 from rota.model.queries import MAX_ERROR_LENGTH
 from rota.rules.logs import CUT
 from rota.stores.base.search import PREVIEW_LENGTH
-from rota.tasks.redaction import texts
+from rota.tasks.redaction import texts, values
 from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor, masked_json
 
@@ -255,3 +255,17 @@ def test_a_job_is_walked_once(memory, monkeypatch):
     row = row_of(memory, memory.named("call").using(key="a", fair="b").enqueue(token="hunter222"), reason="hunter222")
     assert JobSecrets(redactor, row, memory.store).job().reason == REDACTED
     assert walks == [row]
+
+
+def test_the_rows_of_a_list_share_the_inspection_of_their_annotation(monkeypatch: pytest.MonkeyPatch) -> None:
+    inspected: list[object] = []
+    inner = values._inner
+    monkeypatch.setattr(values, "_inner", lambda *args: inspected.append(args) or inner(*args))
+    with Rota("memory://") as app:
+
+        @app.task(name="load")
+        def load(rows: list[dict[str, list[int]]]) -> None: ...
+
+        row = load.enqueue([{"sizes": [1], "password": [2]}] * 100).row
+        assert Redactor(app.tasks).arguments(row)["rows"] == [{"sizes": [1], "password": "[redacted]"}] * 100
+    assert len(inspected) == 3

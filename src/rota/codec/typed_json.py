@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from contextlib import suppress
+from itertools import accumulate
 from typing import TYPE_CHECKING
 
 from rota._utils.lazy_modules import LazyModule
@@ -16,7 +17,9 @@ else:
 
 MAX_DEPTH = 200
 """The code that validates and compares values recurses, with several frames for each level."""
-_STRING_OR_BRACKET = re.compile(r'"(?:[^"\\]++|\\.)*+"?|([\[{])|([\]}])')
+_NOT_STRUCTURE = bytes(set(range(256)).difference(b'"[]{},'))
+_STRING = re.compile(rb'"[^"]*+"?')
+_DEPTH_CHANGE = bytes.maketrans(b"[{]}", b"\x01\x01\xff\xff")
 _STRING_OR_BRACE = re.compile(r'("(?:[^"\\]++|\\.)*+"?)(\s*+:)?|[{}]')
 
 
@@ -52,9 +55,25 @@ def is_too_deep(text: str, limit: int = MAX_DEPTH) -> bool:
     """Return whether JSON has more than `limit` levels, without decoding it."""
     if text.count("[") + text.count("{") <= limit:
         return False
-    depth = 0
-    for found in _STRING_OR_BRACKET.finditer(text):
-        depth += bool(found[1]) - bool(found[2])
-        if depth > limit:
-            return True
-    return False
+    changes = memoryview(_structure(text.encode(errors="replace")).translate(_DEPTH_CHANGE, b",")).cast("b")
+    return max(accumulate(changes, initial=0)) > limit
+
+
+def has_too_many_values(data: bytes, limit: int) -> bool:
+    """Return whether JSON has more than `limit` items and members at all its levels, without decoding it.
+
+    >>> has_too_many_values(b'{"a": ["b,c", [1], []]}', 4), has_too_many_values(b'{"a": ["b,c", [1], []]}', 5)
+    (True, False)
+    """
+    if len(data) <= limit:
+        return False
+    # Each value follows a comma, or the opening bracket of a container that is not empty.
+    without_empty = data.translate(None, b" \t\r\n").replace(b"[]", b"").replace(b"{}", b"")
+    return len(_structure(without_empty).translate(None, b"]}")) > limit
+
+
+def _structure(data: bytes) -> bytes:
+    """Return the brackets and commas that are outside strings."""
+    unescaped = data.replace(b"\\\\", b"").replace(b'\\"', b"")
+    # Removing adjacent quotes moves nothing into or out of a string, and leaves the pattern few strings to find.
+    return _STRING.sub(b"", unescaped.translate(None, _NOT_STRUCTURE).replace(b'""', b""))

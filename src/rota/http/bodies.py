@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import threading
 from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
@@ -10,13 +11,26 @@ from contextlib import ExitStack, contextmanager
 from starlette.datastructures import Headers
 from starlette.types import Message, Receive, Scope
 
+from rota.codec.typed_json import has_too_many_values
 from rota.http.problems import HttpError
 
 LARGE = 256 * 1024
 """Decoded JSON can take many times its size, so bodies of more bytes than this are handled one at a time."""
 MAX_PAYLOADS = 8
 """The large bodies that arrive or wait may take this many times `max_payload`."""
+FORM = "application/x-www-form-urlencoded"
+_MAX_VALUES, _PER_BYTES = 1_000_000, 16 * 1024 * 1024
+"""A body may have this many values for each such part of `max_payload`. A value takes time and memory, however short it is."""
 _POLL = 0.01
+
+
+def check_values(body: bytes, content_type: str, max_payload: int) -> None:
+    """Raise `HttpError` if a form or JSON has too many values to decode."""
+    limit = _MAX_VALUES * math.ceil(max_payload / _PER_BYTES)
+    is_too_many = body.count(b"&") >= limit if content_type == FORM else has_too_many_values(body, limit)
+    if is_too_many:
+        advice = "split it, pass the data by a path or URL, or raise the app's max_payload"
+        raise HttpError(413, f"the body has more than {limit:,} values: {advice}")
 
 
 class Bodies:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from functools import cached_property
 from typing import Any, TypeVar
@@ -19,6 +19,7 @@ from rota.admin.audit import record
 from rota.app import Rota
 from rota.errors import StoreError
 from rota.http.access import Action, Grant
+from rota.http.bodies import LARGE, check_values
 from rota.http.links import SignedLink
 from rota.http.poller import Poller
 from rota.http.problems import HttpError
@@ -32,8 +33,11 @@ from rota.tasks.redaction.values import Redactor
 log = logging.getLogger("rota.http")
 
 S = TypeVar("S", bound=msgspec.Struct)
+T = TypeVar("T")
 SOURCE = "HTTP API"
 """The source of its audit records."""
+_SMALL_JOB = 4_096
+"""The most characters of JSON in a job that is shown on the event loop, which saves it a hand-over to a thread."""
 _SHOWN_BY_LINKS = ("id", "status", "attempt", "progress", "result", "created_at", "started_at", "finished_at")
 
 
@@ -90,7 +94,7 @@ class Context:
             if name not in declared and name not in self.request.query_params.read:
                 known = ", ".join(declared) or "none"
                 raise HttpError(422, f"the query parameter {name!r} is unknown: this route takes {known}", parameter=name)
-        if "requestBody" not in operation and b"".join((await self.body()).split()) not in (b"", b"{}", b"null"):
+        if "requestBody" not in operation and (await self.body()).translate(None, b" \t\r\n\v\f") not in (b"", b"{}", b"null"):
             advice = f"pass {', '.join(declared)} in the query" if declared else "remove it"
             raise HttpError(422, f"this route takes no body: {advice}", parameter="body")
 
@@ -127,15 +131,22 @@ class Context:
 
     async def body(self) -> bytes:
         """Return the body; see `Bodies`."""
-        return await self.request.body()
+        body = await self.request.body()
+        if len(body) > LARGE:
+            await run_in_threadpool(check_values, body, self.content_type, self.app.max_payload)
+        return body
 
     def secrets(self, row: JobRow) -> JobSecrets:
         store = self.app.store if quotes_other_job(row) else None  # an eager app has none
         return JobSecrets(self.redactor, row, store, self._causes)
 
-    async def ashown(self, row: JobRow) -> Record:
-        """Like `shown`, for the event loop."""
-        return await run_in_threadpool(self.shown, row) if quotes_other_job(row) else self.shown(row)
+    async def render(self, row: JobRow, call: Callable[[], T]) -> T:
+        """Make a call that shows this job. It runs in a thread if the job is large, or if showing it reads the store."""
+        size = sum(len(text or "") for text in (row.args, row.result, row.context, row.progress))
+        return await run_in_threadpool(call) if size > _SMALL_JOB or quotes_other_job(row) else call()
+
+    async def respond_with(self, row: JobRow) -> Response:
+        return await self.render(row, lambda: respond(self.shown(row)))
 
     def shown(self, row: JobRow) -> Record:
         """Return a job's public JSON form, without its secrets. It may block."""

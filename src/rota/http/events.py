@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import re
-from collections.abc import AsyncIterator
+from collections.abc import Iterator
 from dataclasses import dataclass, field
 from hashlib import blake2s
 from urllib.parse import parse_qsl, urlencode
@@ -40,7 +40,7 @@ class Cursor:
     def __str__(self) -> str:
         return f"{self.status}.{self.progress}.{urlencode(self.after)}"
 
-    async def advance(self, context: Context, update: Update) -> AsyncIterator[str]:
+    def advance(self, context: Context, update: Update) -> Iterator[str]:
         """Yield the events that the client lacks. A job's status follows the items that it emitted before."""
         secrets = context.secrets(update.row)
         for name, item in update.items:
@@ -50,7 +50,7 @@ class Cursor:
             yield event("item", self, {"stream": name, "n": item.n, "value": value, "step": step, "try_id": item.try_id})
         if update.more:
             return
-        job = await context.ashown(update.row)
+        job = context.shown(update.row)
         if (digest := _digest([job["status"], update.row.claim])) != self.status:
             self.status = digest
             yield event("status", self, {"status": job["status"], "attempt": job["attempt"]})

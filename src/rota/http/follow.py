@@ -8,6 +8,7 @@ import math
 import re
 from collections.abc import Coroutine
 from contextlib import ExitStack
+from functools import partial
 from typing import Any
 
 from starlette.responses import Response
@@ -15,7 +16,7 @@ from starlette.types import Receive, Scope, Send
 
 from rota._utils.clock import monotonic
 from rota.errors import ConfigError, RotaError, StoreError
-from rota.http.context import Context, respond
+from rota.http.context import Context
 from rota.http.events import END, Cursor, event
 from rota.http.poller import Query, version
 from rota.http.problems import HttpError
@@ -46,7 +47,7 @@ async def get(context: Context) -> Response:
     if float(text) and not row.state.final:
         with context.poller.slot(_link(context)):
             await _while_connected(context.request.receive, wait())
-    return respond(await context.ashown(row))
+    return await context.respond_with(row)
 
 
 async def _last_successor(context: Context, row: JobRow) -> JobRow:
@@ -114,7 +115,7 @@ class _EventStream(Response):
                 return
             if update is None:
                 continue
-            if text := "".join([each async for each in cursor.advance(context, update)]):
+            if text := await context.render(update.row, partial("".join, cursor.advance(context, update))):
                 keep_alive = await write(text)
             if update.row.state.final and not update.more:
                 return

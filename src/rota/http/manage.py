@@ -114,7 +114,7 @@ async def cancel(context: Context) -> Response:
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.CANCEL), row)
     if not is_applied and changed.before is not State.CANCELLED:
         raise MoveRefused(f"job {row.id} has already finished ({changed.before})")
-    return respond(await context.ashown(row))
+    return await context.respond_with(row)
 
 
 async def retry(context: Context) -> Response:
@@ -125,7 +125,7 @@ async def retry(context: Context) -> Response:
     changed, is_applied, row = await run_in_threadpool(_apply, context, Change(Transition.RETRY, **asdict(query)), row)
     if not is_applied:
         raise MoveRefused(refusal_message("retried", changed))
-    return respond(await context.ashown(row))
+    return await context.respond_with(row)
 
 
 def _apply(context: Context, change: Change, row: JobRow) -> tuple[Changed, bool, JobRow]:

@@ -14,12 +14,11 @@ from rota.admin.messages.signal_checks import SignalCheck, check_signal, was_lat
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused
+from rota.http.bodies import FORM
 from rota.http.context import Context, respond
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
 from rota.rules.options import check_name
-
-_FORM = "application/x-www-form-urlencoded"
 
 
 class PostQuery(Struct, forbid_unknown_fields=True):
@@ -83,8 +82,8 @@ def _json_of(kind: str, body: bytes) -> str:
         return "null"
     if kind == "application/json" or kind.endswith("+json"):
         return body.decode("utf-8-sig")
-    if kind != _FORM:
-        raise HttpError(415, f"send the value as application/json or {_FORM}")
+    if kind != FORM:
+        raise HttpError(415, f"send the value as application/json or {FORM}")
     try:
         fields = parse_qsl(body.decode(), keep_blank_values=True, strict_parsing=True, errors="strict")
     except ValueError:

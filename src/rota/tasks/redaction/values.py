@@ -5,8 +5,9 @@ from __future__ import annotations
 import inspect
 import json
 import re
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import lru_cache
+from itertools import zip_longest
 from types import UnionType
 from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
@@ -35,6 +36,7 @@ _MAIL_CONTENT = Hidden(REDACTED)
 _MAIL_FIELDS = frozenset({"sender", "recipients", "message_id", "content"})
 """How a `RenderedMessage` is stored. Its task may have any name, and its class is unknown without the app."""
 _MAX_DEPTH = 50
+_CONTAINERS = (dict, list)
 _TRACE_FIELD = re.compile(
     "traceparent|tracestate|baggage|sentry-trace|sentry-baggage|b3|uber-trace-id|x-amzn-trace-id|x-cloud-trace-context"
     "|(?:x-b3|uberctx|ot-tracer|ot-baggage|x-datadog)-.*",
@@ -85,18 +87,18 @@ class Redactor:
 
     def payload(self, text: str) -> Any:
         """Decode stored JSON and redact it."""
-        return _marked(text, self._redact(_decode(text), (), 0))
+        return _marked(text, self._redact(_decode(text), _Hints(), 0))
 
     def result(self, job: JobRow) -> Any:
         """Return a job's redacted result."""
         hints = self._hints(job.task).get("return", ())
-        return _marked(job.result, self._redact(_decode(job.result or "null"), hints, 0))
+        return _marked(job.result, self._redact(_decode(job.result or "null"), _Hints(hints), 0))
 
     def arguments(self, job: JobRow | NewJob | Claimed) -> Any:
         """Return a job's redacted arguments. Unnamed ones are a list under `*`."""
         found = _decode(job.args, readable_payload) if isinstance(job.args, str) else _UNREADABLE
         if not isinstance(found, dict):
-            return self._redact(found, (), 0)
+            return self._redact(found, _Hints(), 0)
         found.pop(OPEN, None)
         hints = self._hints(job.task)
         shown = {name: self._member(name, value, hints.get(name, ()), 0) for name, value in found.items()}
@@ -139,7 +141,7 @@ class Redactor:
             values.append(arguments.pop("*", []))
         if job.context and isinstance(context := self.payload(job.context), dict):
             values.append({name: value for name, value in context.items() if not name.startswith("rota.")})
-            values.append(self._redact(_own_metadata(job), (), 0))
+            values.append(self._redact(_own_metadata(job), _Hints(), 0))
         return values
 
     def parameter_names(self) -> set[str]:
@@ -152,9 +154,10 @@ class Redactor:
 
     def is_secret(self, key: str, value: object = "") -> bool:
         """Return whether a value under this key is hidden. A text's `tokens` are not, nor a number such as `max_tokens`."""
-        words = self._secret_words(key)
-        is_count = words == ["token"] and isinstance(value, int | float | None) and _TOKEN_COUNT.search(_letters(key))
-        return bool(words) and not is_count and (words, _letters(key)) != (["token"], "tokens")
+        if (words := self._secret_words(key)) != ["token"]:
+            return bool(words)
+        is_count = isinstance(value, int | float | None) and _TOKEN_COUNT.search(_letters(key))
+        return not is_count and _letters(key) != "tokens"
 
     def hides_keys(self, limit: str) -> bool:
         """Return whether a limit's partition keys may be made from a secret. With a job at hand, use `JobSecrets`."""
@@ -198,32 +201,43 @@ class Redactor:
         return _hints_of(self._tasks[task].function) if task in self._tasks else {}
 
     def _member(self, key: str, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
-        return REDACTED if self.is_secret(key, value) else self._redact(value, hints, depth + 1)
+        return REDACTED if self.is_secret(key, value) else self._redact(value, _Hints(hints), depth + 1)
 
-    def _redact(self, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
-        """`hints` are the types that the value may have."""
-        if not isinstance(value, dict | list):
+    def _redact(self, value: Any, hints: _Hints, depth: int) -> Any:
+        if not isinstance(value, _CONTAINERS):
             return value
         if depth > _MAX_DEPTH:
             return TOO_DEEP
-        if isinstance(value, dict):
-            shown = {key: self._member(key, item, hints and _inner(hints, key), depth) for key, item in value.items()}
-            if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
-                shown["value"] = REDACTED
-            if "content" in value and value.keys() >= _MAIL_FIELDS:
-                shown["content"] = _MAIL_CONTENT
-            if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
-                shown["value"] = _NOT_SHOWN
-            return shown
-        names = [getattr(hint, "_fields", None) or getattr(hint, "__struct_fields__", ()) for hint in hints]
+        return self._object(value, hints, depth) if isinstance(value, dict) else self._array(value, hints, depth)
+
+    def _object(self, value: dict[str, Any], hints: _Hints, depth: int) -> dict[str, Any]:
+        shown = dict(value)
+        for key, item in value.items():
+            if self._secret_words(key) and self.is_secret(key, item):  # the first test saves most keys a call
+                shown[key] = REDACTED
+            elif isinstance(item, _CONTAINERS):
+                shown[key] = self._redact(item, hints.inner(key), depth + 1)
+        if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
+            shown["value"] = REDACTED
+        if "content" in value and value.keys() >= _MAIL_FIELDS:
+            shown["content"] = _MAIL_CONTENT
+        if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
+            shown["value"] = _NOT_SHOWN
+        return shown
+
+    def _array(self, value: list[Any], hints: _Hints, depth: int) -> list[Any]:
+        """The first items may have names, as in a named tuple or a header."""
+        names = hints.item_names
         if len(value) == 2 and self._names_secret(*value):
-            names.append(("", value[0]))
-        items = []
-        for index, item in enumerate(value):
-            keys = [each[index] for each in names if index < len(each)]
-            secret = any(self.is_secret(key, item) for key in keys)
-            items.append(REDACTED if secret else self._redact(item, hints and _inner(hints, *keys), depth + 1))
-        return items
+            names = [*names, ("", value[0])]
+        shown = []
+        if names:
+            for item, padded in zip(value, zip_longest(*names), strict=False):
+                keys = [key for key in padded if key is not None]
+                is_secret = any(self.is_secret(key, item) for key in keys)
+                shown.append(REDACTED if is_secret else self._redact(item, hints.inner(*keys), depth + 1))
+        inner, rest = hints.inner(), value[len(shown) :]
+        return shown + [self._redact(item, inner, depth + 1) if isinstance(item, _CONTAINERS) else item for item in rest]
 
     def _names_secret(self, name: object, value: object) -> bool:
         """Return whether two values are the name and the value of a secret header."""
@@ -238,8 +252,27 @@ class Unredacted(Redactor):
     def is_secret(self, key: str, value: object = "") -> bool:
         return False
 
-    def _redact(self, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
+    def _redact(self, value: Any, hints: _Hints, depth: int) -> Any:
         return value
+
+
+class _Hints:
+    """The types that a value may have. The items of a list share them, so each annotation is inspected once for a payload."""
+
+    def __init__(self, types: tuple[Any, ...] = ()) -> None:
+        self._types = types
+        self._inner: dict[tuple[str, ...], _Hints] = {}
+        fields = (getattr(each, "_fields", None) or getattr(each, "__struct_fields__", ()) for each in types)
+        self.item_names: list[Sequence[str]] = [names for names in fields if names]
+        """For each type that is stored as an array, the names of its items."""
+
+    def inner(self, *keys: str) -> _Hints:
+        """Return the hints of an item that has these names."""
+        if not self._types:
+            return self
+        if keys not in self._inner:
+            self._inner[keys] = _Hints(_inner(self._types, *keys))
+        return self._inner[keys]
 
 
 def masked_json(stored: str, redacted: object) -> str:
