@@ -1,6 +1,7 @@
 """The digest of a step's arguments: what changes it, what does not, and how those of 0.2.0 are compared."""
 
 import math
+import sys
 from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -170,3 +171,24 @@ def test_a_deploy_may_add_fields_that_are_empty_by_default(define):
     saved = digest(old(ids=[1]))
     orders = new(ids=[1]), new(ids=[1], tags={"gift"}), new(ids=[])
     assert [StepArguments(print, [each], {}).match(saved) for each in orders] == [True, False, False]
+
+
+def test_a_list_of_models_costs_about_as_many_calls_as_one_of_dicts():
+    def calls(rows):
+        events = []
+        sys.setprofile(lambda _frame, event, _argument: events.append(event))
+        try:
+            digest(rows)
+        finally:
+            sys.setprofile(None)
+        return events.count("call") + events.count("c_call")
+
+    row = pydantic.create_model("Row", id=(int, ...), name=(str, ...), price=(float, ...))
+    dicts = [{"id": number, "name": "ann", "price": 1.5} for number in range(100)]
+    assert calls([row(**each) for each in dicts]) < 1.5 * calls(dicts)
+
+
+def test_the_default_of_every_record_counts_towards_the_largest_argument():
+    row = make_dataclass("Row", [("sizes", tuple, (0,) * 97)])
+    # The list is 1 value, and a row is 100: itself, an empty tuple, and the default with its members.
+    assert [digest([row(())] * rows) == digest(object()) for rows in (99, 100)] == [False, True]
