@@ -117,6 +117,7 @@ LOOKS |= {
     "scan scheduled": lambda store, id: next(store.scan_scheduled(Filter(), None), None),
     "scheduled at": lambda store, id: store.scheduled_at(0, 1),
     "first links": lambda store, id: store.first_links(id, ["a"]),
+    "small links": lambda store, id: store.small_links(id, [("a", 1)], 1),
     "early signal bytes": lambda store, id: store.early_signal_bytes(id, "a"),
     "read history": lambda store, id: store.read_history([HistoryRange("a")]),
     "scan from": lambda store, id: next(store.scan_from(Filter(), None, oldest_first=True)),

@@ -15,7 +15,7 @@ from rota.stores.redis.search import find
 
 _PER_SCRIPT = 50
 """Jobs or links per script call. The number is small, because the server reads each value whole before it cuts the value."""
-_links = msgpack.Decoder(list[tuple[int, str | None, bool, bool, State | None, str | None, str | None]]).decode
+_links = msgpack.Decoder(list[links.PlacedLink]).decode
 
 
 class RedisPreviews:
@@ -54,7 +54,4 @@ def _bytes_for(length: int) -> int:
 def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
     for batch in batched(places, min(step, _PER_SCRIPT)):
         reply = client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
-        for at, parent, strict, output, outcome, result, last in _links(reply):
-            reason, arrival = links.reason_and_arrival(parent, last)
-            name, n = batch[at]
-            yield Link(job, name, n, parent and records.canonical_id(parent), strict, output, outcome, result, reason, arrival)
+        yield from links.placed_links(job, batch, _links(reply))

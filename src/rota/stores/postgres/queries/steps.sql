@@ -7,3 +7,6 @@ select 1 where pg_current_xact_id_if_assigned() is not null
 -- name: server_start
 -- When the server was started.
 select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint
+
+-- fragment: listed_places
+select place ->> 0, (place ->> 1)::integer from jsonb_array_elements(:places) as place

@@ -22,11 +22,20 @@ from rota.stores.redis.records import compact_id, encode_job
 from rota.stores.shared.chunks import chunked
 
 _state_change = msgpack.Decoder(tuple[State | None, State | None] | None).decode
+_small_links = msgpack.Decoder(tuple[tuple[int], list[workflows.PlacedLink]]).decode
 
 
 class RedisSteps(RedisFeature):
     def steps(self, job: str) -> list[Link]:
         return workflows.steps(self._ready(), job)
+
+    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+        links: list[Link] = []
+        while places:
+            [examined], found = _small_links(self._ready().run("small_links", compact_id(job), places, max_bytes))
+            links += workflows.placed_links(job, places, found)
+            places = places[examined:]
+        return links
 
     def save_step(
         self,

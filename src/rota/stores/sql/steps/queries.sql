@@ -36,3 +36,9 @@ select 1
 -- name: server_start
 -- When the database server was started. This default is for a database without a server.
 select 0
+
+-- name: small_links
+-- The job's links at `:places` whose results have at most `:max_bytes`. A place is a name and a number.
+select {link_columns}
+from rota_links
+where job = :job_id and (name, n) in ({listed_places}) and coalesce({result_bytes}, 0) <= :max_bytes

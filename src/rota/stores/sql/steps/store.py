@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping, Sequence
 from functools import partial
 
+import msgspec
+
 from rota._utils.clock import Micros
 from rota.model import Changed, Link, NewJob, State, Transition
 from rota.model.queries import VersionCount
@@ -21,6 +23,10 @@ from rota.stores.sql.steps import save
 class SqlSteps(SqlFeature):
     def steps(self, job: str) -> list[Link]:
         return SqlReader(self._database).steps(job)
+
+    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+        params = {"job_id": job, "places": msgspec.json.encode(places).decode(), "max_bytes": max_bytes}
+        return list(map(save.link, self._database.read("small_links", params)))
 
     def save_step(
         self,

@@ -160,3 +160,6 @@ from json_each(:entries)
 -- name: link_unseen_predecessor
 -- No-op: a transaction that writes sees every job.
 select 1 where false
+
+-- fragment: listed_places
+select cast(json_extract(value, '$[0]') as text), cast(json_extract(value, '$[1]') as integer) from json_each(:places)
