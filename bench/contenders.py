@@ -247,7 +247,7 @@ CONTENDERS = (
         settings="sync workflows from a queue that is polled every 0.1 s, no pool_pre_ping, log_level WARNING",
         package="dbos",
         needs=("dbos",),
-        measures=("steps",),
+        measures=("steps", "features"),
     ),
     *DJANGO_BACKENDS,
     rota("sqlite"),

@@ -10,7 +10,7 @@ BULK = 100_000
 
 Samples = Mapping[tuple[str, str, str], Sequence[float]]
 
-SMALLER_IS_BETTER = ("latency", "cold", "idle", "memory", "claim", "read ", "bulk seconds", "bytes")
+SMALLER_IS_BETTER = ("latency", "cold", "idle", "memory", "claim", "read ", "bulk seconds", "bytes", "features")
 
 
 def percentile(values: Sequence[float], share: float) -> float:

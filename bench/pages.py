@@ -25,7 +25,7 @@ still vary threefold between machines.
 Each library, Rota included, has a virtual environment with only the packages that it needs for the store and the measure.
 
 ```console
-$ make bench                     # the ordinary job, throughput and limits: about ten minutes
+$ make bench                     # the ordinary job, throughput, limits and features: about ten minutes
 $ python -m bench --published    # this page and the capacity page: about an hour
 ```
 

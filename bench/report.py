@@ -20,13 +20,15 @@ TIMES = "\N{MULTIPLICATION SIGN}"
 
 def render_section(section: Section, results: Results, facts: dict[str, str], troubles: list[str]) -> str:
     """Return a section with its method, figures and failures."""
-    figures = (*section.rota_only, *unlisted_figures(section, results))
+    figures = () if section.table else (*section.rota_only, *unlisted_figures(section, results))
+    header, *rows = section.table(results) if section.table else [[]]
     parts = [
         f"## {section.title}",
         section.method,
         f"```console\n$ python -m bench --only {section.measures}{facts.get('flags', '')}\n```",
         comparison_table(results, section.compared),
         rota_table(results, section.unit, figures),
+        measured_table(header, rows, labels=1),
         "\n".join(f"- Not measured: {trouble.splitlines()[0]}" for trouble in troubles),
         section.page and provenance(facts),
         estimates_table(section, results),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench import estimates
+from bench import estimates, features
 from bench.figures import Results
 
 
@@ -36,6 +36,8 @@ class Section:
     """The page that has this section between its markers, if that is not the benchmarks page."""
     estimates: Callable[[Results, str], dict[str, str]] | None = None
     """Returns what is extrapolated for a store, by label."""
+    table: Callable[[Results], list[list[str]]] | None = None
+    """Returns the heading and the rows of a table that shows all the figures."""
 
     @property
     def names(self) -> list[str]:
@@ -379,6 +381,14 @@ SECTIONS = (
             Figure("Signal", "steps signal", MILLISECONDS),
             Figure("Replay", "steps replay", "{:,.0f} ms"),
         ),
+    ),
+    Section(
+        "Features",
+        "Each feature at two sizes on PostgreSQL, with one worker, from the client's first call until it has the outcome.\n"
+        "The figure in parentheses is the growth. A signal or message is timed until the job's next step. DBOS keeps a thread\n"
+        "for each waiting job, whereas Rota frees the slot and replays the job. DBOS's steps are timed without its queue.",
+        "features",
+        table=features.growth_table,
     ),
     Section(
         "Many idle workers",

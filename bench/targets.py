@@ -66,6 +66,10 @@ POSTGRES = (
         against_best("postgres", f"{label} vs. DBOS", f"steps {figure}", at_most=1.0)
         for label, figure in (("Server CPU time per step", "cpu"), ("Signal latency", "signal"), ("Replay time", "replay"))
     ),
+    *(
+        against_best("postgres", f"{label} vs. DBOS", f"features {feature} sync large", at_most=0.5)
+        for label, feature in (("Time for 1,000 steps", "steps"), ("Time for the hundredth message", "messages"))
+    ),
     bounded("postgres", "CPU time of 24 idle workers vs. one", "herd", 4),
     *(
         Target("postgres", f"{label} per {event}, 64 idle workers vs. 4", f"{key} 64", at_most=2, against=f"{key} 4")

@@ -23,12 +23,16 @@ def mark() -> None:
     os.write(_FILE, time.monotonic_ns().to_bytes(8, sys.byteorder))
 
 
+def forget_marks() -> None:
+    os.truncate(_FILE, 0)
+
+
 def backlog(enqueue: Callable[[], object], jobs: int, unfinished: Callable[[], bool]) -> None:
     """Time jobs that mark their first and last lines, until the store has recorded them all."""
     script.wait_at_gate()
-    os.truncate(_FILE, 0)
+    forget_marks()
     enqueue()
-    start = min(_marks(2 * jobs))
+    start = min(marks(2 * jobs))
     while unfinished():
         time.sleep(0.002)
     script.answer(start=start, end=time.monotonic_ns())
@@ -36,32 +40,32 @@ def backlog(enqueue: Callable[[], object], jobs: int, unfinished: Callable[[], b
 
 def signals(enqueue: Callable[[], Sequence[str]], send: Callable[[str], object]) -> None:
     """Time a signal to each of some jobs, which mark the lines before and after their wait."""
-    os.truncate(_FILE, 0)
+    forget_marks()
     ids = enqueue()
-    _marks(len(ids))
+    marks(len(ids))
     time.sleep(_SETTLE)
     for id, pause in zip(ids, script.pauses(len(ids)), strict=True):
-        os.truncate(_FILE, 0)
+        forget_marks()
         start = time.monotonic_ns()
         send(id)
         time.sleep(pause)
-        script.answer(start=start, end=_marks(1)[0])
+        script.answer(start=start, end=marks(1)[0])
 
 
 def replay(id_of_new: Callable[[], str], cancel: Callable[[str], object], resume: Callable[[str], object]) -> None:
     """Time the second run of a job that marks the lines before and after its steps, and then goes on until it is cancelled."""
-    os.truncate(_FILE, 0)
+    forget_marks()
     id = id_of_new()
-    _marks(2)
+    marks(2)
     cancel(id)
     time.sleep(_SETTLE)
     resume(id)
-    start, end = _marks(4)[2:]
+    start, end = marks(4)[2:]
     cancel(id)
     script.answer(start=start, end=end)
 
 
-def _marks(count: int) -> list[int]:
+def marks(count: int) -> list[int]:
     """Wait for this many marks, and return them."""
     while os.fstat(_FILE).st_size < 8 * count:
         time.sleep(0.002)

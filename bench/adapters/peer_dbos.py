@@ -6,6 +6,7 @@ import threading
 import time
 from functools import cache
 
+import conversation
 import durable
 import script
 import sqlalchemy
@@ -56,6 +57,14 @@ def count_and_stay(steps: int) -> None:
         pause()
 
 
+@DBOS.workflow()
+def talk(turns: int) -> None:
+    ready()
+    for _ in range(turns):
+        DBOS.recv("turn")
+        ready()
+
+
 def setup() -> None:
     _launch()
     DBOS.register_queue(QUEUE, polling_interval_sec=0.1)
@@ -83,6 +92,25 @@ def replay(steps: int) -> None:
         _client().cancel_workflow,
         lambda id: _client().resume_workflow(id, queue_name=QUEUE),
     )
+
+
+def features(steps: int, turns: int) -> None:
+    """The steps are timed between the workflow's marks, which leaves out the queue's poll."""
+
+    def time_steps(size: int) -> float:
+        durable.forget_marks()
+        _enqueue("count", 1, size)
+        start, end = durable.marks(2)
+        return end - start
+
+    def time_turns(size: int) -> float:
+        durable.forget_marks()
+        [id] = _enqueue("talk", 1, size)
+        return conversation.last_turns(lambda turn: _client().send(id, turn, "turn"), size)
+
+    for run, size in ((time_steps, steps), (time_turns, turns)):
+        run(2)
+        script.answer(small=run(size), large=run(10 * size))
 
 
 def _launch() -> None:

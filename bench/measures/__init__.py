@@ -13,6 +13,7 @@ from bench.measures import (
     enqueue,
     enqueue_floor,
     fair,
+    features,
     fleet,
     floor,
     footprint,
@@ -71,6 +72,7 @@ MEASURES: tuple[Measure, ...] = (
     signals.MEASURE,
     million.MEASURE,
     steps.MEASURE,
+    features.MEASURE,
     *capacity.MEASURES,
     shards.MEASURE,
     django.MEASURE,
@@ -86,7 +88,7 @@ MEASURES: tuple[Measure, ...] = (
 )
 
 NAMES = tuple(dict.fromkeys(measure.name for measure in MEASURES))
-DEFAULT = ("ordinary", "throughput", "rate", "concurrency")
+DEFAULT = ("ordinary", "throughput", "rate", "concurrency", "features")
 """What `make bench` measures, in about ten minutes."""
 FOR_DEVELOPERS = (
     *("queues", "herd", "heavy", "prune", "backlog", "fan-in", "bulk", "clients"),
