@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import math
+
 import pytest
 
 from rota import Rota, current_job
-from rota.http.poller import Query, Update, _Reader
+from rota.http.poller import Query, Update, _Reader, _Request
 from rota.model import JobRow
 
 
@@ -36,3 +38,12 @@ def test_a_job_that_is_changed_while_its_items_are_read_has_not_ended(change: st
         news = _Reader(app).read({Query(job.id, streams=None) for job in (changed, untouched)})
     more = {query.job: each.more for query, each in news.items() if isinstance(each, Update)}
     assert more == {changed.id: True, untouched.id: False}
+
+
+def test_a_new_wait_is_polled_often_and_a_stream_ten_times_a_second():
+    assert [_Request(Query("job"), since).interval(100) for since in (100, 99.9375, 90, -math.inf)] == [
+        0.005,
+        0.03125,
+        0.1,
+        0.1,
+    ]

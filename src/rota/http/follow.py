@@ -35,11 +35,14 @@ async def get(context: Context) -> Response:
     text = context.request.query_params.get("wait", "0")
     if not re.fullmatch(r"[0-9]+(\.[0-9]+)?(e-?[0-9]+)?", text) or float(text) > MAX_WAIT:
         raise HttpError(422, f"wait must be a number of seconds from 0 to {MAX_WAIT}", parameter="wait")
-    end = min(monotonic() + float(text), _deadline(context))
+    since = monotonic()
+    end = min(since + float(text), _deadline(context))
 
     async def wait() -> None:
         nonlocal row
-        while not row.state.final and (update := await context.poller.next(Query(row.id, version(row)), end - monotonic())):
+        while not row.state.final:
+            if (update := await context.poller.next(Query(row.id, version(row)), end - monotonic(), since)) is None:
+                return
             row = await _last_successor(context, update.row)
 
     if "wait" in context.request.query_params:
