@@ -41,9 +41,5 @@ def test_a_job_that_is_changed_while_its_items_are_read_has_not_ended(change: st
 
 
 def test_a_new_wait_is_polled_often_and_a_stream_ten_times_a_second():
-    assert [_Request(Query("job"), since).interval(100) for since in (100, 99.9375, 90, -math.inf)] == [
-        0.005,
-        0.03125,
-        0.1,
-        0.1,
-    ]
+    intervals = [_Request(Query("job"), since).interval(100) for since in (100, 99.9375, 90, -math.inf)]
+    assert intervals == [0.005, 0.03125, 0.1, 0.1]

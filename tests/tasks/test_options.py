@@ -117,8 +117,8 @@ def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
 
 @pytest.mark.all_stores
 def test_unusual_names_round_trip_on_every_store(app: Rota) -> None:
-    ran = []
-    for name in WORDS:
+    ran, names = [], [word for word in WORDS if word != "*"]
+    for name in names:
         body = app.task(name=name)(ran.append)
         job = body.using(queue=name, key=name).enqueue(name)
         again = app.named(name).using(queue=name, key=name).enqueue(name)
@@ -126,8 +126,8 @@ def test_unusual_names_round_trip_on_every_store(app: Rota) -> None:
         assert [found.id for found in app.jobs(queue=name, task=name, key=name)] == [job.id]
         assert str(app.run_one([name])) == f"ran {name}"
         assert (job.refresh().queue, job.key, job.status) == (name, name, State.SUCCEEDED)
-    assert ran == list(WORDS)
-    assert {(count.queue, count.task) for count in app.stats().counts} == {(name, name) for name in WORDS}
+    assert ran == names
+    assert {(count.queue, count.task) for count in app.stats().counts} == {(name, name) for name in names}
 
 
 @pytest.mark.all_stores

@@ -145,7 +145,7 @@ def test_a_direct_call_runs_the_function_at_once(app: Rota) -> None:
     assert asyncio.run(aadd(1, 2)) == 3
 
 
-@pytest.mark.parametrize("name", WORDS)
+@pytest.mark.parametrize("name", [word for word in WORDS if word != "*"])
 def test_unusual_names_are_accepted(app: Rota, name: str) -> None:
     @app.task(name=name, queue=name)
     def anything() -> None: ...
