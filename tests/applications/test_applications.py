@@ -68,6 +68,19 @@ def test_promises_hold(seeds: range) -> None:
     check(seeds)
 
 
+def test_promises_hold_when_a_job_is_retried_during_a_race_of_waits() -> None:
+    """The plan is the core of seed 93220, and still shows the case if `draw` changes."""
+    plan: Plan = [
+        ("deploy", {"specs": {"b": {"keep_result": True, "steps": ["race"]}}}),
+        ("enqueue", {"n": 1, "task": "b", "script": []}),
+        ("wait", {"seconds": 3}),
+        ("retry", {"n": 1, "status": "scheduled"}),
+        ("wait", {"seconds": 70}),
+    ]
+    assert broken_by(plan) is None
+    assert broken_by(draw(93220)) is None
+
+
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 @pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=40))
 def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
