@@ -75,7 +75,7 @@ def _options() -> Namespace:
 def _chosen(package: Path, options: Namespace) -> list[Mutant]:
     found = (path for pattern in options.files for path in package.glob(pattern))
     files = (file for path in found for file in (path.rglob("*.py") if path.is_dir() else [path]))
-    paths = sorted({file.relative_to(package).as_posix() for file in files})
+    paths = sorted({file.relative_to(package).as_posix() for file in files if file.name != "schema.sql"})
     mutants = [mutant for path in paths for mutant in mutants_of(package, path)]
     chosen = [mutant for mutant in mutants if re.search(options.match, mutant.name)]
     if options.again:

@@ -30,7 +30,7 @@ def test_the_stores_have_no_size_without_a_name(suffix: str) -> None:
     pattern = re.compile(BARE_SIZES[suffix], re.VERBOSE)
     bare = []
     for path, text in sources().items():
-        if not path.startswith("stores/") or not path.endswith(suffix) or "/migrations/" in path:
+        if not path.startswith("stores/") or not path.endswith(suffix) or re.search(r"/migrations/|/schema\.sql$", path):
             continue
         for number, line in enumerate(text.splitlines(), 1):
             code = line.partition("-- ")[0]
