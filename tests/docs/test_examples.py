@@ -91,4 +91,5 @@ def test_every_module_can_be_imported() -> None:
 
 @pytest.mark.parametrize("module", [name for name in MODULES if b">>>" in Path(find_spec(name).origin).read_bytes()])
 def test_the_examples_of_a_modules_docstrings_run(module: str) -> None:
-    assert doctest.testmod(importlib.import_module(module)).failed == 0
+    names = {"Rota": Rota} if module == "rota.app.operations" else {}  # a base class cannot import its subclass
+    assert doctest.testmod(importlib.import_module(module), extraglobs=names).failed == 0

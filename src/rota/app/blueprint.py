@@ -10,7 +10,7 @@ from weakref import WeakKeyDictionary
 from msgspec.structs import replace
 
 from rota._utils.celery_hints import hint_keywords
-from rota.app.app import Rota, TrialApp, checked_defaults, new_task
+from rota.app.app import Rota, TrialApp, task_factory
 from rota.app.includes import Includable, including_apps, preferred_apps
 from rota.errors import ConfigError
 from rota.stores.base import Store
@@ -113,10 +113,10 @@ class _Collector(TrialApp):
         super().__init__("memory://")
         self._lazy_store = _NoStore("memory://", {})
         self._blueprint = blueprint
-        self._own_defaults = checked_defaults(defaults)
+        self._own_defaults = task_factory.checked_defaults(defaults)
 
     def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
-        make = partial(new_task, self._client, function, given, self._own_defaults)
+        make = partial(task_factory.new_task, self._client, function, given, self._own_defaults)
         task = make()
         task._share(lru_cache(maxsize=8)(make))
         return task

@@ -12,7 +12,7 @@ from asgiref.sync import iscoroutinefunction
 from django.utils.module_loading import import_string
 
 from rota._utils.celery_hints import keyword_hint
-from rota.app.app import checked_defaults
+from rota.app.app import task_factory
 from rota.errors import ConfigError
 from rota.rules.options import CALL_DEFAULTS
 from rota.tasks.declaration.defaults import Defaults, with_defaults
@@ -115,7 +115,7 @@ class Config:
         """Return `defaults` for the plain tasks of the alias's app, or `None` if it is invalid, which the checks report."""
         options: Any = {name: value for name, value in self.defaults.items() if name in TASK_OPTIONS and name != "version"}
         with suppress(ConfigError):
-            return checked_defaults(options)
+            return task_factory.checked_defaults(options)
         return None
 
     def problems(self) -> Iterator[str]:
