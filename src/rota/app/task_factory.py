@@ -38,7 +38,9 @@ from rota.tasks.task import Task, TaskDefaults, check_function, check_isolated
 if TYPE_CHECKING:
     from rota.rules.retry import policies as retry_policies
     from rota.tasks.declaration import defaults as task_defaults
+    from rota.tasks.declaration import inheritance
 else:
+    inheritance = LazyModule("rota.tasks.declaration.inheritance")
     task_defaults = LazyModule("rota.tasks.declaration.defaults")
     retry_policies = LazyModule("rota.rules.retry.policies")
 
@@ -69,7 +71,7 @@ class TaskFactory:
         options = given
         if layers := [each.options for each in defaults if each is not None]:
             is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
-            options = task_defaults.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
+            options = inheritance.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
         try:
             task = self._maker(options)(client, function)
             if layers and task.isolated:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import NamedTuple
 
 import msgspec
 
@@ -65,30 +66,66 @@ def progress_of(job: JobRow) -> Progress | None:
         return None
 
 
-def _box(node: Node, x: int, y: int) -> Box:
-    first, counts = node.members[0], node.counts
-    tasks = list(dict.fromkeys(member.task or "no longer stored" for member in node.members))
-    name, tone = tasks[0] if len(tasks) == 1 else plural(len(tasks), "task"), first.state
+class _Summary(NamedTuple):
+    """What a box shows of the state of its jobs."""
+
+    tone: State
+    detail: str
+    title: str
     share: float | None
-    if counts.total > 1:
-        total, failed = f"{counts.total:,}{'+' if node.partial else ''}", f", {counts.failed:,} not" if counts.failed else ""
-        detail, share = f"{counts.succeeded:,} of {total} succeeded{failed}", 1 - counts.open / counts.total
-        if len(detail) > _DETAIL_LENGTH:
-            detail = detail.replace(" succeeded", "")
-        if tone is State.SUCCEEDED and counts.succeeded < counts.total:  # only the first jobs of the group were read
-            tone = State.FAILED if counts.failed else State.QUEUED
-        title = f"{name}: {total} jobs, {counts.succeeded:,} succeeded, {counts.failed:,} failed or cancelled"
+
+
+def _box(node: Node, x: int, y: int) -> Box:
+    tasks = list(dict.fromkeys(member.task or "no longer stored" for member in node.members))
+    name = tasks[0] if len(tasks) == 1 else plural(len(tasks), "task")
+    summary = _group_summary(node, name) if node.counts.total > 1 else _job_summary(node, name)
+    first = node.members[0]
+    return Box(
+        x,
+        y,
+        id=first.id,
+        stored=first.row is not None,
+        tone=summary.tone,
+        label=_label(name),
+        detail=summary.detail,
+        title=summary.title,
+        share=summary.share,
+    )
+
+
+def _group_summary(node: Node, name: str) -> _Summary:
+    counts = node.counts
+    total = f"{counts.total:,}+" if node.partial else f"{counts.total:,}"
+    failed = f", {counts.failed:,} not" if counts.failed else ""
+    detail = f"{counts.succeeded:,} of {total} succeeded{failed}"
+    if len(detail) > _DETAIL_LENGTH:
+        detail = f"{counts.succeeded:,} of {total}{failed}"
+    tone = node.members[0].state
+    if tone is State.SUCCEEDED and counts.succeeded < counts.total:  # only the first jobs of the group were read
+        tone = State.FAILED if counts.failed else State.QUEUED
+    title = f"{name}: {total} jobs, {counts.succeeded:,} succeeded, {counts.failed:,} failed or cancelled"
+    return _Summary(tone, detail, title, share=1 - counts.open / counts.total)
+
+
+def _job_summary(node: Node, name: str) -> _Summary:
+    job = node.members[0]
+    share = None
+    if job.row is not None and job.state is State.RUNNING and (progress := progress_of(job.row)) is not None:
+        share = progress.share
+    if job.row is not None and job.row.blocked:
+        detail = f"Waits for {plural(job.row.waits)}" if job.row.waits else "Waits for a signal"
+    elif share is not None:
+        detail = f"{job.state.capitalize()}, {percent(share)}"
     else:
-        progress = progress_of(first.row) if first.row is not None and first.state is State.RUNNING else None
-        share = None if progress is None else progress.share
-        detail = first.state.capitalize() + ("" if share is None else f", {percent(share)}")
-        if first.row is not None and first.row.blocked:
-            detail = f"Waits for {plural(first.row.waits) if first.row.waits else 'a signal'}"
-        title = f"{name} {first.id[-8:]}: {detail}"
-    while len(name) > _LABEL_LENGTH and "." in name:  # the title has the module
+        detail = job.state.capitalize()
+    return _Summary(job.state, detail, f"{name} {job.id[-8:]}: {detail}", share)
+
+
+def _label(name: str) -> str:
+    """Shorten a task's name to fit a box: drop its modules from the left, then its first letters. The title has all of it."""
+    while len(name) > _LABEL_LENGTH and "." in name:
         name = name.partition(".")[2]
-    label = name if len(name) <= _LABEL_LENGTH else f"…{name[1 - _LABEL_LENGTH :]}"
-    return Box(x, y, first.id, first.row is not None, tone, label, detail, title, share)
+    return name if len(name) <= _LABEL_LENGTH else f"…{name[1 - _LABEL_LENGTH :]}"
 
 
 def _path(parent: Box, follower: Box, boxes: list[Box]) -> str:

@@ -15,7 +15,8 @@ from rota._utils.celery_hints import keyword_hint
 from rota.app.app import task_factory
 from rota.errors import ConfigError
 from rota.rules.options import CALL_DEFAULTS
-from rota.tasks.declaration.defaults import Defaults, with_defaults
+from rota.tasks.declaration.defaults import Defaults
+from rota.tasks.declaration.inheritance import with_defaults
 from rota.tasks.propagation import ContextPropagator
 
 TASK_OPTIONS = (

@@ -12,8 +12,8 @@ from typing import Any
 from msgspec import Struct
 
 from rota.errors import ConfigError
+from rota.execution.isolation import task_defaults
 from rota.tasks.app_protocol import App
-from rota.tasks.declaration import defaults
 from rota.tasks.hooks.registry import OBSERVERS, WRAP_JOBS
 from rota.tasks.task import Task
 
@@ -55,7 +55,7 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     resources = [resource.module for resource in app._runtime.resources]
     store = app._lazy_store.export()
     loader, includers = app._lazy_store.loader, app._including_modules
-    exported = {} if app._task_defaults is None else app._task_defaults.exported
+    exported = task_defaults.export(app._task_defaults)
     return TaskSource(
         task.__module__, task.__qualname__, task.name, hooks, loader, store, app.eager, resources, includers, exported
     )
@@ -86,7 +86,7 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
 
 def _adopt_defaults(app: Any, exported: Mapping[str, bytes]) -> None:
     """Give the worker's defaults to a blueprint's tasks, which this process may have loaded with another app or none."""
-    if (adopted := defaults.adopt(exported, app._task_defaults)) is not app._task_defaults:
+    if (adopted := task_defaults.adopt(exported, app._task_defaults)) is not app._task_defaults:
         for task in app.tasks.values():
             task._apply_defaults(adopted)
         app._task_defaults = adopted

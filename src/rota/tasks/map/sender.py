@@ -38,7 +38,14 @@ class MappedTask(Protocol):
 
 
 class Sender:
-    """Between `add` and `flush`, a thread enqueues the jobs, because the caller may be blocked in the iterable."""
+    """Buffers jobs and enqueues them. A background thread does that while the caller may be blocked in the iterable.
+
+    The caller and the thread share `unsent` and `sent` without a lock, by taking turns:
+
+    - `add` starts the thread. While it runs, the caller may only `add`, which puts a new position into `unsent`. The thread
+      inserts a copy of `unsent`, and moves just the positions of that copy to `sent`. So no entry has two writers.
+    - `flush` and `stop` join the thread. From then until the next `add`, the caller may read and change everything.
+    """
 
     def __init__(self, task: MappedTask, options: Options, connection: object) -> None:
         self._task, self._client = task, task.client
@@ -48,20 +55,19 @@ class Sender:
         self.sent: dict[int, Job[Any]] = {}
         """The stored jobs, in order. The caller removes those that have finished."""
         self.caller: Caller = nullcontext
+        """Restores the caller's surroundings around an insert, in whichever thread that runs."""
         self._give_up_at = math.inf
+        """When an unconfirmed insert may no longer be repeated: its jobs may have run and been deleted, and would run again."""
         self._has_stored = False
         self._thread: threading.Thread | None = None
         self._stopping = threading.Event()
         self._check_no_transaction()
 
     def add(self, position: int, job: NewJob) -> None:
+        """Buffer the job of the item at this position. Call `flush` or `stop` before you read `unsent` or `sent`."""
         if self._thread is None and not self._client.app.eager:
             self._check_no_transaction()
-            self._stopping.clear()
-            thread = threading.Thread(target=copy_context().run, args=(self._serve,), name="rota-map", daemon=True)
-            with suppress(RuntimeError):  # without a thread, `flush` sends them
-                thread.start()
-                self._thread = thread
+            self._start_thread()
         self.unsent[position] = job
 
     def flush(self) -> StoreUnavailable | None:
@@ -81,21 +87,31 @@ class Sender:
         return None
 
     def stop(self) -> None:
-        """Wait for the thread's last insert."""
+        """End the thread, and wait for its last insert."""
         if self._thread is not None:
             self._stopping.set()
             self._thread.join()
             self._thread = None
 
-    def _serve(self) -> None:
+    def _start_thread(self) -> None:
+        self._stopping.clear()
+        thread = threading.Thread(target=copy_context().run, args=(self._send_periodically,), name="rota-map", daemon=True)
+        with suppress(RuntimeError):  # without a thread, `flush` sends the jobs
+            thread.start()
+            self._thread = thread
+
+    def _send_periodically(self) -> None:
         with suppress(Exception):  # `flush` repeats the insert, and reports its error
             while not self._stopping.wait(_LINGER):
                 if self.unsent:
                     self._send()
 
     def _send(self) -> None:
-        """A repeated insert has the same ids, so it adds no second job unless the first has been deleted."""
-        jobs = self.unsent.copy()
+        """Insert the jobs of `unsent`, and move them to `sent`. If this raises, they stay in `unsent`.
+
+        A repeated insert has the same ids, so it adds no second job unless the first has been deleted.
+        """
+        jobs = self.unsent.copy()  # one atomic step, because the caller may be adding
         retention = self._task.shortest_retention / SECOND
         self._give_up_at = min(self._give_up_at, monotonic() + retention)
         with self.caller():
@@ -103,7 +119,8 @@ class Sender:
         self.sent.update(zip(jobs, stored, strict=True))
         for position in jobs:
             del self.unsent[position]
-        self._has_stored, self._give_up_at = True, math.inf
+        self._has_stored = True
+        self._give_up_at = math.inf
 
     def _check_no_transaction(self) -> None:
         client = self._client

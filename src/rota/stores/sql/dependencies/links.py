@@ -1,7 +1,12 @@
 """Links jobs to their parents, their predecessors in a sequence and their children: at an insert, a step or a retry.
 
-A link leads from a job to a parent, which is any job that it waits for. So for a link that a step has made, the "parent" is the
-child that the step enqueued. queries.sql describes the kinds and stages of links, and defines gathers, waits and marks.
+A link leads from a job to its target, the job that it waits for. The target is one of:
+
+- a parent, which the job was enqueued `after`
+- its predecessor, in a sequence or of a debounce key
+- a child, which one of its steps enqueued
+
+The column `parent` stores all three. queries.sql describes the stages of links, and defines gathers, waits and marks.
 
 The parameter `callers` is true if the queries run in the caller's transaction, and false on the store's own connection.
 """
@@ -35,7 +40,7 @@ from rota.stores.sql.rows import as_dict, as_json
 T = TypeVar("T")
 
 _LOCK_TRIES = 4
-"""How often an insert tries to lock a parent before it leaves the link for `promote` to open."""
+"""How often an insert tries to lock a target before it leaves the link for `promote` to open."""
 _DEADLOCK = "40P01"
 """The SQLSTATE of a deadlock on Postgres."""
 TAGS = {tag: stored_name("", tag) for tag in (SIGNAL, GATHER, STREAM)}
@@ -44,18 +49,19 @@ _is_id = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}").fullmatch
 
 
 class NewLink(NamedTuple):
-    """A link from a job to a parent that it waits for."""
+    """A link from a job to a job that it waits for."""
 
     job: str
     name: str
-    """`AFTER`, or the name of the step that enqueued the parent."""
+    """`AFTER`, or the name of the step that enqueued the target."""
     n: int
     """Its number among the links with this name. Link 0 of `AFTER` leads to the job's predecessor."""
-    parent: str
+    target: str
+    """The id of the parent, predecessor or child."""
     strict: bool = False
-    """Whether the job is cancelled if the parent does not succeed."""
+    """Whether the job is cancelled if the target does not succeed."""
     output: bool = False
-    """Whether the link gets a copy of the parent's result."""
+    """Whether the link gets a copy of the target's result."""
 
 
 class _Detached(NamedTuple):
@@ -290,7 +296,7 @@ def reopen_followers(run: Run, retried: list[str]) -> list[str]:
         is_still_needed = link.name == last_step or (link.job, link.name) in open_steps or link.job in retried_ids
         if link.job not in not_running or not is_still_needed:
             continue
-        if follower_is_awaited and is_behind(link.parent):  # the parent and the follower might wait for each other
+        if follower_is_awaited and is_behind(link.target):  # the retried job and its follower might wait for each other
             continue
         links.append(link)
     run_steps(run, _put_links(links, own=retried_ids, callers=False))
@@ -308,7 +314,7 @@ def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
         marks = run("named_links", {"job_id": job, "name": name + AT_MOST_ONCE, "number": -1, "limit": 1})
         if not marks:
             repeatable.add((job, name))
-    return [link.parent for link in reopened if (link.job, link.name) in repeatable]
+    return [link.target for link in reopened if (link.job, link.name) in repeatable]
 
 
 def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
@@ -327,12 +333,12 @@ def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
     strict = {link for link in links if link.name == AFTER and link.strict}
     if not strict:
         return links
-    parents = list({link.parent for link in strict})
+    parents = list({link.target for link in strict})
     newest = as_dict(run("newest_debounced", {"ids": parents}))
     redirected = []
     for link in links:
-        if link in strict and link.parent in newest:
-            redirected.append(link._replace(parent=newest[link.parent]))
+        if link in strict and link.target in newest:
+            redirected.append(link._replace(target=newest[link.target]))
         else:
             redirected.append(link)
     return redirected
@@ -344,7 +350,7 @@ def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[s
     Otherwise the job and its parent could wait for each other.
     """
     is_behind = cache(partial(_is_behind_in_sequence, run))
-    closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.parent)}
+    closed = {link for link in links if link.job in halted and link.name == AFTER and is_behind(link.target)}
     for link in closed:
         execute(run, "close_link", {"job_id": link.job, "number": link.n})
     return [link for link in links if link not in closed]
@@ -365,14 +371,14 @@ def _is_behind_in_sequence(run: Run, job: str) -> bool:
     return False
 
 
-def new_link(job: str, name: str, n: int, parent: str, strict: int, output: int) -> NewLink:
+def new_link(job: str, name: str, n: int, target: str, strict: int, output: int) -> NewLink:
     """Convert the columns of a stored link."""
-    return NewLink(job, name, n, parent, bool(strict), bool(output))
+    return NewLink(job, name, n, target, bool(strict), bool(output))
 
 
 def links_json(links: Iterable[NewLink], awaited: Collection[str]) -> str:
     """Return the parameter of `put_links`."""
-    return as_json([(*link, link.parent in awaited) for link in links])
+    return as_json([(*link, link.target in awaited) for link in links])
 
 
 def batches(items: list[T]) -> Iterator[list[T]]:
@@ -381,26 +387,26 @@ def batches(items: list[T]) -> Iterator[list[T]]:
 
 
 def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
-    """Store links, and mark each parent as awaited if that is possible without delaying another transaction.
+    """Store links, and mark each target as awaited if that is possible without delaying another transaction.
 
-    `own` has jobs that this transaction has inserted or requeued, which can always be marked. Any other parent stays unmarked
+    `own` has jobs that this transaction has inserted or requeued, which can always be marked. Any other target stays unmarked
     if it cannot be locked, and `promote` opens its link later. With `count`, a link that has already ended and cancels nothing
     is stored as counted.
     """
     for batch in batches(links):
-        parents = {link.parent for link in batch}
+        targets = {link.target for link in batch}
         awaited: set[str] = set()
-        if inserted := [id for id in parents if id in own]:
+        if inserted := [id for id in targets if id in own]:
             awaited.update(id for (id,) in (yield "await", {"ids": inserted}))
         await_query = "await_committed" if callers else "await_unlocked"
         tries = 1 if callers else _LOCK_TRIES
         for tries_left in reversed(range(tries)):
-            if others := list(parents - awaited):
+            if others := list(targets - awaited):
                 awaited.update(id for (id,) in (yield await_query, {"ids": others}))
-            if not tries_left or parents == awaited:
+            if not tries_left or targets == awaited:
                 break
-            # This query pauses briefly, and returns a row if one of the unmarked parents is still unfinished.
-            is_worth_retrying = yield "await_briefly_locked", {"ids": list(parents - awaited)}
+            # This query pauses briefly, and returns a row if one of the unmarked targets is still unfinished.
+            is_worth_retrying = yield "await_briefly_locked", {"ids": list(targets - awaited)}
             if not is_worth_retrying:
                 break
         yield Command("put_links", {"entries": links_json(batch, awaited), "count": count})

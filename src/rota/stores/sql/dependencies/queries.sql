@@ -1,7 +1,8 @@
 -- The named queries for dependencies, steps and sequences that every database runs. Migration 0016 describes the tables.
 --
--- A link is a row of `rota_links`. Most links tie a job to a parent, which is a job that it waits for. A job that waits is
--- scheduled for `:never`. If a link has ended without an outcome, its parent was deleted.
+-- A link is a row of `rota_links`. Most links tie a job to a target that it waits for: a parent, a predecessor or a child.
+-- The column `parent` has the target's id, so in this file "parent" stands for all three. A job that waits is scheduled for
+-- `:never`. If a link has ended without an outcome, its target was deleted.
 --
 -- A kept outcome is a row of `rota_links` that belongs to no job: its job is the nil UUID, and its name is the parent's id, a
 -- space and the parent's task.

@@ -1,14 +1,13 @@
 """Settles pending links, and queues or cancels the jobs that waited for them.
 
-A link's `parent` is the job that `link.job` waits for. A job waits for the children of its gathers, so in a link to a child,
-`parent` is the child's id. A job's link 0 (`n == 0`) leads to its predecessor, which is the job before it in its sequence or
-under its debounce key.
+A link's `target` is the job that `link.job` waits for: a parent, a child of one of its gathers, or its predecessor. A job's
+link 0 (`n == 0`) leads to its predecessor, which is the job before it in its sequence or under its debounce key.
 
 A link is pending in three stages. queries.sql describes the stages, and defines gathers and envelopes.
 
 - An 'ended' link is counted: it is subtracted from the number of links that its job waits for. A new signal is an 'ended' link
-  too, which has no parent and only wakes its job.
-- A 'new' link is opened: its parent is marked as awaited.
+  too, which has no target and only wakes its job.
+- A 'new' link is opened: its target is marked as awaited.
 - The child of an 'abandoned' link is cancelled. An abandoned envelope is left to `hand_over`.
 """
 
@@ -96,16 +95,16 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
     run = one_by_one(send)
     pending = []
     for address, *link, stage, outcome, reason in run("lock_pending_links", {"limit": limit}):
-        if not outcome:  # the parent was deleted
+        if not outcome:  # the target was deleted
             outcome, reason = State.CANCELLED, DELETED
         pending.append(_Pending(address, new_link(*link), stage, State(outcome), reason))
     # Counting comes first, while the rows' addresses are valid: a cancellation rewrites links.
     ended, successor_links = _redirect_superseded(run, [each for each in pending if each.stage == "ended"])
     counted, earlier_job_links = _count(send, ended, now)
-    abandoned = [each.link for each in pending if each.stage == "abandoned" and each.link.parent]
+    abandoned = [each.link for each in pending if each.stage == "abandoned" and each.link.target]
     cancelled_child_links = _cancel_children(run, abandoned, now)
     new = [each.link for each in pending if each.stage == "new"]
-    # `_open` stores each link in the stage that its parent's state calls for. The links to the cancelled children are included,
+    # `_open` stores each link in the stage that its target's state calls for. The links to the cancelled children are included,
     # because they would otherwise stay 'abandoned' and be settled again.
     opened = _open(run, new + cancelled_child_links + earlier_job_links + successor_links, now)
     _delete_orphans(run, {link.job for link in cancelled_child_links})
@@ -119,15 +118,15 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
 
 def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending], list[NewLink]]:
     """Split ended links into those to count, and those that must lead to the successor of a superseded parent."""
-    cancelled = {each.link.parent for each in ended if each.link.name == AFTER and each.outcome is State.CANCELLED}
+    cancelled = {each.link.target for each in ended if each.link.name == AFTER and each.outcome is State.CANCELLED}
     if not cancelled:
         return ended, []
     successors = as_dict(run("superseded", {"ids": list(cancelled)}))
     to_count: list[_Pending] = []
     redirected: list[NewLink] = []
     for each in ended:
-        if each.link.n > 0 and each.link.parent in successors:
-            redirected.append(each.link._replace(parent=successors[each.link.parent]))
+        if each.link.n > 0 and each.link.target in successors:
+            redirected.append(each.link._replace(target=successors[each.link.target]))
         else:
             to_count.append(each)
     return to_count, redirected
@@ -148,7 +147,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
     causes = _cancel_causes(counted, locked)
     # `live` has the counted links whose jobs are unfinished and are not about to be cancelled.
     live = [each for each in counted if each.link.job in locked and each.link.job not in causes]
-    to_subtract = Counter(each.link.job for each in live if each.link.parent is not None)  # a signal is no part of `waits`
+    to_subtract = Counter(each.link.job for each in live if each.link.target is not None)  # a signal is no part of `waits`
     wakes = _wake_calls(live, now)
     _, _, released, *later_results = send(
         [
@@ -167,7 +166,7 @@ def _count(send: Send, ended: Sequence[_Pending], now: Micros | None) -> tuple[S
         send([("abandon_envelopes", {"ids": list(late), "name": _ENVELOPE})])
     _delete_orphans(one_by_one(send), jobs - locked - busy)
 
-    earlier_job_links = [NewLink(job=id, name=AFTER, n=0, parent=other) for id, other in earlier_job.items()]
+    earlier_job_links = [NewLink(job=id, name=AFTER, n=0, target=other) for id, other in earlier_job.items()]
     queued = {id for rows in (released, *woken) for id, is_queued, *_ in rows if is_queued}
     # A released job may be an item that fills its batch.
     if starts := start_calls((context for _, _, context in released), now):
@@ -200,7 +199,7 @@ def _cancel_causes(counted: Sequence[_Pending], locked: set[str]) -> dict[str, t
     for each in counted:
         link = each.link
         if link.strict and each.outcome is not State.SUCCEEDED and link.job in locked:
-            causes.setdefault(link.job, (link.parent, cancel_reason(link.parent, each.outcome, each.reason)))
+            causes.setdefault(link.job, (link.target, cancel_reason(link.target, each.outcome, each.reason)))
     return causes
 
 
@@ -224,47 +223,47 @@ def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
     by_gather: dict[str | None, set[str]] = {}
     for each in counted:
         if each.link.name != AFTER:
-            always_wakes = each.link.parent is None or each.outcome is not State.SUCCEEDED
+            always_wakes = each.link.target is None or each.outcome is not State.SUCCEEDED
             gather = None if always_wakes else each.link.name
             by_gather.setdefault(gather, set()).add(each.link.job)
     return [("wake", {"ids": list(ids), "name": gather, "now": now}) for gather, ids in by_gather.items()]
 
 
 def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
-    """Cancel the children that these abandoned links lead to. The id of each child is in `link.parent`.
+    """Cancel the children that these abandoned links lead to.
 
     Returns the links that were dealt with. A link is left out if another transaction has locked its child.
     """
     if not links:
         return []
     # Shielded children are locked too, because a shield must not delay a cancellation.
-    children = run("lock_linked", {"ids": [link.parent for link in links], "shielded": True})
+    children = run("lock_linked", {"ids": [link.target for link in links], "shielded": True})
     cancel_waiting(run, [id for id, is_running, is_locked in children if is_locked and not is_running], ABANDONED, now)
     execute(run, "request_cancel", {"ids": [id for id, is_running, is_locked in children if is_locked and is_running]})
     busy = {id for id, _, is_locked in children if not is_locked}
-    return [link for link in links if link.parent not in busy]
+    return [link for link in links if link.target not in busy]
 
 
 def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
-    """Store these links, and mark their unfinished parents as awaited. A link to a finished parent gets its outcome.
+    """Store these links, and mark their unfinished targets as awaited. A link to a finished target gets its outcome.
 
-    Returns the number of links that made progress, which excludes a link whose parent could not be locked. If the predecessor
+    Returns the number of links that made progress, which excludes a link whose target could not be locked. If the predecessor
     of a debounced job waits to run again, that predecessor is superseded.
     """
     if not links:
         return 0
-    parents = {link.parent for link in links}
-    awaited = {id for (id,) in run("await_unlocked", {"ids": list(parents)})}
+    targets = {link.target for link in links}
+    awaited = {id for (id,) in run("await_unlocked", {"ids": list(targets)})}
     # A predecessor that has halted its sequence is finished, but its successor must still wait for it. So it counts as awaited.
-    if unmarked_predecessors := [link.parent for link in links if link.n == 0 and link.parent not in awaited]:
+    if unmarked_predecessors := [link.target for link in links if link.n == 0 and link.target not in awaited]:
         awaited.update(id for (id,) in run("lock_halted", {"ids": unmarked_predecessors}))
     execute(run, "put_links", {"entries": links_json(links, awaited), "count": False})
-    if locked_predecessors := [link.parent for link in links if link.n == 0 and link.parent in awaited]:
+    if locked_predecessors := [link.target for link in links if link.n == 0 and link.target in awaited]:
         run_steps(run, supersede_steps(locked_predecessors, now))
     busy: set[str] = set()
-    if parents != awaited:
-        busy = {id for (id,) in run("unfinished_ids", {"ids": list(parents - awaited)})}
-    return sum(link.parent not in busy for link in links)
+    if targets != awaited:
+        busy = {id for (id,) in run("unfinished_ids", {"ids": list(targets - awaited)})}
+    return sum(link.target not in busy for link in links)
 
 
 def _delete_orphans(run: Run, jobs: set[str]) -> None:
