@@ -110,7 +110,7 @@ def test_explanations_and_monitors_do_not_read_every_key(clocked: Rota, monkeypa
     notify = clocked.task(lambda user: None, name="notify", rate=Limit("1/m", key=lambda user: user))
     *_, waiting = (notify.enqueue(user) for user in (1, 2, 2))
     clocked.drain()
-    monkeypatch.setattr(type(clocked.store), "rooms", lambda _: pytest.fail("every key was read"))
+    monkeypatch.setattr(type(clocked.store), "partitions", lambda _: pytest.fail("every key was read"))
     assert [row.key for row in holding_partitions(clocked.store)] == ["2"]
     assert waiting.explain().room.held == 1
     assert [limit.key for limit in take_snapshot(clocked, 10).limits] == ["2"]

@@ -64,7 +64,7 @@ LIMITED = ("pair", "shared one", "shared two", "tenant")
 def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
     app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
-    """Places are taken and given back by claims, ends, reaps and changes at once, each of several jobs and several rooms."""
+    """Claims, completions, rescues and changes take and free permits at once, each for several jobs and partitions."""
     log = postgres_server.directory / "log"
     said = log.stat().st_size
     app.store.open()
@@ -86,14 +86,14 @@ def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
 
     done = account(app, list(kept), execution_log)
     assert (done.states, done.overlaps) == ({State.SUCCEEDED: len(kept)}, [])
-    assert {(room.running, room.held) for room in app.store.rooms()} <= {(0, 0)}
+    assert {(partition.running, partition.held) for partition in app.store.partitions()} <= {(0, 0)}
     assert "deadlock" not in log.read_text()[said:]
     assert "ERROR" not in fleet.logs()
 
 
 @pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
 def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url: str, postgres_server: PostgresServer) -> None:
-    """As in every deployment: each gives back places in some rooms, and has all looked at that hold jobs."""
+    """As in every deployment: each gives back permits in some partitions, and has all looked at that hold jobs."""
     log = postgres_server.directory / "log"
     said = log.stat().st_size
     many, names = 6, "abcdef"
@@ -120,7 +120,7 @@ def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url:
 
         with ThreadPoolExecutor(many) as pool:
             list(pool.map(work, range(many)))
-        assert {room.running for room in each[0].store.rooms()} == {0}
+        assert {partition.running for partition in each[0].store.partitions()} == {0}
     assert "deadlock" not in log.read_text()[said:]
 
 

@@ -126,7 +126,7 @@ def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, i
     eventually(lambda: not unfinished(app), within=60)
     done = account(app, ids, fleet.execution_log)
     assert set(done.states) == {State.SUCCEEDED}
-    eventually(lambda: all(room.running == 0 for room in app.store.rooms()))
+    eventually(lambda: all(partition.running == 0 for partition in app.store.partitions()))
     return most_at_once(lines(fleet.execution_log), killed, lost(app, ids))
 
 

@@ -278,7 +278,7 @@ class Promises:
         times = Counter(self.ticks.values())
         self.require(set(times.values()) <= {1}, "schedule: two jobs were enqueued for one time")
         if all(row.state.final for row in rows.values()):
-            self.require(not any(row.running for row in self._store.rooms()), "concurrency: a permit was never freed")
+            self.require(not any(row.running for row in self._store.partitions()), "concurrency: a permit was never freed")
         by_bucket = defaultdict(list)
         for run in self.runs:
             by_bucket[self.specs[run.id].bucket].append(run)

@@ -42,7 +42,7 @@ SLOW = (
     "test_a_large_turn_goes_both_ways",
     "test_a_megabyte_of_arguments_result_and_trace_is_kept",
     "test_batches_of_thousands_go_through_every_operation",
-    "test_jobs_that_need_rooms_in_opposite_orders_do_not_block_each_other",
+    "test_jobs_that_need_partitions_in_opposite_orders_do_not_block_each_other",
     "test_thousands_arrive_at_once",
     "test_thousands_of_held_jobs_of_a_key_delay_no_other_keys_job",
 )
@@ -60,7 +60,7 @@ ONE_BATCH = (
     "test_an_items_wait_begins_when_its_parents_have_ended_and_does_not_make_it_expire",
     "test_jobs_whose_waiting_keys_others_have_by_now_keep_nothing_from_being_promoted",
     "test_key_with_dear_jobs_gets_its_turns",
-    "test_more_rooms_than_jobs_may_be_deleted_are_pruned_at_once",
+    "test_more_partitions_than_jobs_may_be_deleted_are_pruned_at_once",
     "test_override_rescales_a_debt_and_keeps_the_burst",
     "test_promotion_does_not_change_when_a_job_was_due",
     "test_reaping_takes_no_more_than_its_limit_and_comes_back_for_the_rest",

@@ -47,13 +47,13 @@ def ids(url: str) -> list[str]:
 
 
 def contents(url: str) -> tuple[object, ...]:
-    """All that a store has: jobs with their attempts, rooms, tasks, pauses and sizes."""
+    """All that a store has: jobs with their attempts, partitions, tasks, pauses and sizes."""
     with opened(url) as store:
         side = Endpoint(store)
         jobs = [whole for page in side.pages() for whole in page]
-        rooms = [room for page in side.limit_states() for room in page]
-        rooms.sort(key=lambda room: (room.name, room.key))
-        return jobs, rooms, store.declarations(), store.pauses(), store.overrides(), store.rooms()
+        partitions = [partition for page in side.limit_states() for partition in page]
+        partitions.sort(key=lambda partition: (partition.name, partition.key))
+        return jobs, partitions, store.declarations(), store.pauses(), store.overrides(), store.partitions()
 
 
 def digest(url: str) -> str:

@@ -128,7 +128,7 @@ def test_a_store_can_be_emptied_whatever_a_test_left_there(shared_url: str) -> N
         assert {job.status for job in app.jobs()} >= {"held", "succeeded", "running"}
     with fresh_store(app, emptied(shared_url)):
         assert_nothing_enqueued(app)
-        assert (app.workers(), app.store.pauses(), app.store.overrides(), app.store.rooms()) == ([], [], {}, [])
+        assert (app.workers(), app.store.pauses(), app.store.overrides(), app.store.partitions()) == ([], [], {}, [])
         rare.enqueue()
         assert [str(event) for event in app.drain()] == ["ran rare"]
 

@@ -259,7 +259,7 @@ def test_permits_of_limits_and_keys_are_given_back(app: Rota, store_url: str) ->
         eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
         assert not pay.using(key="k").enqueue().existed
         eventually(lambda: len(effects(store_url)) == 10)
-        eventually(lambda: [room.running for room in app.limits()] in ([], [0]))
+        eventually(lambda: [partition.running for partition in app.limits()] in ([], [0]))
 
 
 def test_a_success_that_is_not_kept_goes_with_the_next_purge(store_url: str, caplog: pytest.LogCaptureFixture) -> None:

@@ -271,7 +271,7 @@ class LimitsMachine(RuleBasedStateMachine):
         running: dict[Partition, int] = {}
         for partition in (partition for permits in self.permits.values() for partition in permits):
             running[partition] = running.get(partition, 0) + 1
-        partitions = self.store.rooms()
+        partitions = self.store.partitions()
         assert {Partition(each.name, each.key): each.running for each in partitions if each.running} == running
         held: dict[tuple[str, str], int] = {}
         for row in self.store.find(Filter(states=(State.HELD,)), ALL):

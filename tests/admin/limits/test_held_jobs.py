@@ -34,7 +34,7 @@ def test_a_held_job_keeps_its_key(clocked: Rota, held: Job[Any]) -> None:
 
 def test_a_held_job_is_cancelled_and_deleted_like_a_queued_one(clocked: Rota, held: Job[Any]) -> None:
     assert held.cancel() is State.CANCELLED
-    assert [room.held for room in clocked.limits()] == [0, 0]
+    assert [partition.held for partition in clocked.limits()] == [0, 0]
     held.delete()
     with pytest.raises(LookupError):
         held.refresh()

@@ -82,7 +82,7 @@ def test_without_the_code_the_store_shows_the_kind_of_a_limit(app: Rota, option:
 def test_a_job_that_started_under_a_concurrency_limit_does_not_make_it_a_rate(app: Rota) -> None:
     app.task(name="build", concurrency=1)(lambda: None).enqueue()
     admitted(app, slots=1)
-    assert [row.started_at for row in app.store.rooms()] == [None]
+    assert [row.started_at for row in app.store.partitions()] == [None]
 
 
 def test_without_the_code_a_key_of_a_limit_without_keys_is_refused(app: Rota) -> None:
@@ -103,7 +103,7 @@ def test_an_override_that_cannot_be_checked_is_not_reported_as_in_force(app: Rot
 
 def test_limits_are_listed_by_name_before_any_job_met_them(app: Rota) -> None:
     app.task(name="call", rate="10/m", concurrency=Limit(2, key=lambda tenant: tenant, name="a"))(lambda tenant: None)
-    assert [(room.name, room.size, room.running, room.held) for room in app.limits()] == [
+    assert [(partition.name, partition.size, partition.running, partition.held) for partition in app.limits()] == [
         ("a", "2", 0, 0),
         ("rate of call", "10/m", 0, 0),
     ]

@@ -49,7 +49,7 @@ def paged(url: str) -> list[list[object]]:
             store.list_keys(100, ("", "")),
             store.schedule_keys(100, ("", "")),
             store.list_key_sizes(100, ("", "")),
-            sorted(store.dump_rooms(None, 100), key=lambda each: each.key),
+            sorted(store.dump_partitions(None, 100), key=lambda each: each.key),
         ]
 
 

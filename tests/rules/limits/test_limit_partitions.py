@@ -1,4 +1,4 @@
-"""Under which rooms a job falls: keys, what they are called with, and their one text."""
+"""Under which partitions a job falls: keys, what they are called with, and their one text."""
 
 from __future__ import annotations
 

@@ -184,7 +184,7 @@ def test_a_cooldown_is_written_with_the_outcome(parts):
     worker = parts(rate=Limit("10/s", name="api"))
     worker.completer.add((worker.claim()[0], Again(FAILED.failure, 0, Cooldown(("api",), 60 * SECOND))))
     worker.completer.write_singly(worker.id)
-    assert [bool(row.closed_until) for row in worker.store.rooms()] == [True]
+    assert [bool(row.closed_until) for row in worker.store.partitions()] == [True]
 
 
 @pytest.mark.parametrize("in_transaction", [False, True])

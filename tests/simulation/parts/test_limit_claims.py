@@ -238,7 +238,7 @@ def test_after_a_miss_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(
     paid_until = {"lapsed": monotonic() + 0.5, "paid": monotonic() + 2}
     attempt.reserve(Reservation((("lapsed", ""), ("paid", "")), 0.0, 0, paid_until))
     claims.exchange(CHANNEL, worker.id)
-    assert [(row.name, row.used) for row in worker.store.rooms()] == [("lapsed", 5)]
+    assert [(row.name, row.used) for row in worker.store.partitions()] == [("lapsed", 5)]
     assert attempt.reservation.paid_until["paid"] == paid_until["paid"]
 
 

@@ -83,12 +83,12 @@ def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_the
         assert line.wait(SOON, bell, deliverable(worker))
         result = next_result(line)
         assert ([job.id for job in result.claimed], result.places) == ([first.id], {first.id: (("api", ""),)})
-        assert [(each.name, each.running) for each in store.rooms()] == [("api", 1)]
+        assert [(each.name, each.running) for each in store.partitions()] == [("api", 1)]
         line.wait(AWHILE, bell, deliverable(worker))
         put(store, second)
         assert state(store, second.id) is State.QUEUED
     assert finish(store, worker, result.claimed[0], Succeeded())
-    assert (state(store, first.id), store.rooms()) == (State.SUCCEEDED, [])
+    assert (state(store, first.id), store.partitions()) == (State.SUCCEEDED, [])
 
 
 @pytest.mark.parametrize("obstacle", [None, "override", "cooldown", "held"])

@@ -61,12 +61,12 @@ def check_owners(keys: Redis, store: Store) -> None:
     """That each key is one of those that are known, and that its owner is there."""
     jobs = {row.id.replace("-", "") for row in store.find(Filter(), 100_000)}
     workers = {worker.id for worker in store.workers()}
-    rooms = {f"{room.name}\0{room.key}" for room in store.rooms()}
-    limits = {room.partition("\0")[0] for room in rooms}
+    partitions = {f"{room.name}\0{room.key}" for room in store.partitions()}
+    limits = {room.partition("\0")[0] for room in partitions}
     of_jobs = names(keys, "(job|texts|attempts):.*")
     assert {name.partition(":")[2] for name in of_jobs} == jobs
     assert {name.partition(":")[2] for name in names(keys, "running:.*")} <= workers
-    assert {name.partition(":")[2] for name in names(keys, "room:.*")} == rooms
+    assert {name.partition(":")[2] for name in names(keys, "room:.*")} == partitions
     assert {name.partition(":")[2] for name in names(keys, "(looks|opens):.*")} <= limits
     of_schedules = {"schedules"} if store.schedules()[1] else set()
     assert names(keys) - of_jobs - of_schedules == names(

@@ -93,7 +93,7 @@ def test_a_worker_that_is_taken_for_dead_while_it_claims_gets_nothing(store: Sto
     worker = join_worker(store)
     put(store, job())
     assert taken(store, worker, ONE, lambda: store.leave(worker, now=NOW)) == []
-    assert store.rooms() == []
+    assert store.partitions() == []
 
 
 @pytest.mark.slow
@@ -200,12 +200,12 @@ def test_more_partitions_than_one_step_reads_are_reported_and_pruned(store: Stor
     limits = mail(rate=Limit("60/m", key=lambda tenant: tenant, name="pace"))
     put(store, *(job(arguments={"tenant": number}) for number in range(1_200)))
     claims = admit_all(store, worker, limits, slots=1_200)
-    rooms = store.rooms()
-    assert [each.key for each in rooms] == sorted(f"{number}" for number in range(1_200))
-    assert {each.started_at for each in rooms} == {NOW}
+    partitions = store.partitions()
+    assert [each.key for each in partitions] == sorted(f"{number}" for number in range(1_200))
+    assert {each.started_at for each in partitions} == {NOW}
     store.finish(worker, [completion_of(each) for each in claims], now=NOW)
     store.prune({}, 1, now=NOW + 600 * MINUTE)
-    assert store.rooms() == []
+    assert store.partitions() == []
 
 
 def test_a_partition_that_still_holds_jobs_is_not_pruned_and_goes_later(store: Store) -> None:
@@ -216,10 +216,10 @@ def test_a_partition_that_still_holds_jobs_is_not_pruned_and_goes_later(store: S
     [claimed] = admit_all(store, worker, limits)
     store.finish(worker, [completion_of(claimed)], now=NOW)
     store.prune({}, 10, now=NOW + 600 * MINUTE)
-    assert [each.held for each in store.rooms()] == [1]
+    assert [each.held for each in store.partitions()] == [1]
     change(store, Transition.DELETE, jobs[1].id)
     store.prune({}, 10, now=NOW + 1_200 * MINUTE)
-    assert store.rooms() == []
+    assert store.partitions() == []
 
 
 @pytest.mark.slow

@@ -183,7 +183,7 @@ def hold(app: Rota, done: Bodies) -> None:
     jobs = done.narrow.enqueue_many([(tenant,) for tenant in "abcd" for _ in range(5)])
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
     assert {name: most for name, most in done.most.items() if most > 1} in ({"all": 2}, {})
-    assert {(room.running, room.held) for room in app.limits()} <= {(0, 0)}
+    assert {(partition.running, partition.held) for partition in app.limits()} <= {(0, 0)}
 
 
 def look_and_change(app: Rota, done: Bodies) -> None:

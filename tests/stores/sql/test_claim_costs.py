@@ -72,7 +72,7 @@ def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: P
         store.insert(NewJob(new_id(), "mail", "mail", "[[],{}]") for _ in range(2_000))
         while len(store.admit(ClaimRequest(worker, ("mail",), 500, 500), full).claimed):
             pass
-        assert [(room.running, room.held) for room in store.rooms()] == [(1_000, 1_000)]
+        assert [(partition.running, partition.held) for partition in store.partitions()] == [(1_000, 1_000)]
         limits = DeclaredLimits({"t": {"concurrency": 100_000}, "mail": {"concurrency": 1_000}})
         store.close()
         for name, queues in ASKED.items():

@@ -54,7 +54,7 @@ def test_permit_records_are_pruned_with_their_partitions(store: Store, store_url
     [second] = admit_all(store, worker, ONE)
     store.finish(worker, [completion_of(second)], now=NOW)
     store.prune({}, 100, now=NOW + HOUR)
-    assert (notes(store_url), store.rooms()) == (0, [])
+    assert (notes(store_url), store.partitions()) == (0, [])
 
 
 def test_a_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> None:

@@ -64,7 +64,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "adopt": lambda store, id: store.adopt([Adopted(id, 1, (("concurrency of t", ""),))]),
     "set limit": lambda store, id: store.set_limit("concurrency of t", None),
     "overrides": lambda store, id: store.overrides(),
-    "rooms": lambda store, id: store.rooms(),
+    "partitions": lambda store, id: store.partitions(),
     "pause": lambda store, id: store.pause("other"),
     "resume": lambda store, id: store.resume("other"),
     "paused": lambda store, id: store.paused(),
@@ -89,11 +89,11 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "migrate": lambda store, id: store.migrate(),
     "a line": lambda store, id: store.line().close(),
     "dump": lambda store, id: store.dump(None, 1),
-    "dump rooms": lambda store, id: store.dump_rooms(None, 1),
+    "dump partitions": lambda store, id: store.dump_partitions(None, 1),
     "declarations": lambda store, id: store.declarations(),
     "sealed": lambda store, id: store.sealed(),
     "load": lambda store, id: _sealed(store, lambda: store.load("s", store.dump(None, 1))),
-    "load rooms": lambda store, id: _sealed(store, lambda: store.load_rooms("s", [LimitState("l", "", 1)])),
+    "load partitions": lambda store, id: _sealed(store, lambda: store.load_partitions("s", [LimitState("l", "", 1)])),
 }
 LOOKS |= {
     name.replace("_", " "): lambda store, id, name=name, arguments=arguments: getattr(store, name)(*arguments(id))
@@ -105,7 +105,7 @@ LOOKS |= {
         ("halted_job job_detail kept_outcome last_items logs steps", lambda id: (id,)),
         ("followers last_attempts links unread_messages backlogs", lambda id: (id, 1)),
         ("error_types failure_times followed waiting with_links retry_fresh", lambda id: ([id],)),
-        ("find_key_sizes find_keys find_rooms stored_schedules used_keys", lambda id: ([("t", "k")],)),
+        ("find_key_sizes find_keys find_partitions stored_schedules used_keys", lambda id: ([("t", "k")],)),
         ("held_jobs permit_holders", lambda id: ("concurrency of t", "", 1)),
     )
     for name in names.split()

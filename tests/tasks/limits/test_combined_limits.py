@@ -20,7 +20,7 @@ def test_each_key_has_a_partition_of_its_own(clocked: Rota) -> None:
     jobs = call.enqueue_many([("a",), ("a",), ("b",), ("a",), ("c",)])
     assert [event.id for event in clocked.drain()] == [jobs[0].id, jobs[2].id, jobs[4].id]
     assert states(*jobs) == ["succeeded", "held", "succeeded", "held", "succeeded"]
-    assert [(room.key, room.held) for room in clocked.limits()] == [('"a"', 2), ('"b"', 0), ('"c"', 0)]
+    assert [(partition.key, partition.held) for partition in clocked.limits()] == [('"a"', 2), ('"b"', 0), ('"c"', 0)]
 
 
 def test_a_job_by_name_alone_is_limited_like_any_other(clocked: Rota) -> None:

@@ -57,7 +57,7 @@ def test_a_cooldown_applies_only_to_the_key_of_its_job(clocked: Rota) -> None:
     jobs = send.enqueue_many([("a",), ("a",), ("b",)])
     assert len(clocked.drain()) == 2
     assert states(*jobs) == ["failed", "held", "succeeded"]
-    assert [room.closed_until is not None for room in clocked.limits()] == [True, False]
+    assert [partition.closed_until is not None for partition in clocked.limits()] == [True, False]
 
 
 @pytest.mark.slow

@@ -354,7 +354,7 @@ def test_a_call_pays_for_its_own_items_before_it_starts(app):
             eventually(lambda: len(calls) == number)  # noqa: B023
         go.set()
     assert calls == [[20, 1, 1, 1], [1, 20, 20, 20], [2, 7, 7]]
-    assert [round(row.used) for row in app.store.rooms()] == [100]
+    assert [round(row.used) for row in app.store.partitions()] == [100]
 
 
 def test_the_items_of_a_call_that_misses_its_start_are_released_for_that_reason(memory, caplog, monkeypatch):

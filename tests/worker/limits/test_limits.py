@@ -340,7 +340,7 @@ def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: R
     ] == [job.id]
     with working(app, lease=1.5):
         assert job.wait(PATIENCE).status is State.SUCCEEDED
-    assert app.store.rooms() == [] or all(room.running == 0 for room in app.store.rooms())
+    assert app.store.partitions() == [] or all(partition.running == 0 for partition in app.store.partitions())
 
 
 @pytest.mark.slow(unless="redis")
@@ -404,7 +404,7 @@ def test_quick_jobs_that_are_prefetched_and_slow_ones_together_keep_to_a_wide_li
     with working(app, concurrency=4), working(app, concurrency=50):
         assert {job.wait(PATIENCE).status for job in jobs} == {State.SUCCEEDED}
     assert 20 <= crowd.most <= 40
-    assert not any(room.running for room in app.store.rooms())
+    assert not any(partition.running for partition in app.store.partitions())
 
 
 def test_the_next_job_gets_a_refunded_start_time_without_a_poll(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:

@@ -159,7 +159,7 @@ def building(app: Rota, **limits: Any) -> Iterator[threading.Event]:
 
 
 def places(app: Rota) -> dict[tuple[str, str], int]:
-    return {(room.name, room.key): room.running for room in app.store.rooms() if room.running}
+    return {(partition.name, partition.key): partition.running for partition in app.store.partitions() if partition.running}
 
 
 @pytest.mark.parametrize("former", [None, Limit(5, name="former")], ids=["added", "renamed"])

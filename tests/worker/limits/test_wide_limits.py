@@ -52,7 +52,7 @@ def app(store_url: str) -> Iterator[Rota]:
 
 
 def all_free(app: Rota) -> bool:
-    return all(room.running == 0 for room in app.store.rooms())
+    return all(partition.running == 0 for partition in app.store.partitions())
 
 
 def test_prefetched_and_slow_jobs_together_keep_to_the_limit(app: Rota) -> None:

@@ -48,7 +48,7 @@ def found(store: Store) -> dict[tuple[str, str, str], int]:
 
 
 def everything(server: RedisServer) -> dict[bytes, object]:
-    """All keys with what is in them, but for moments that depend on when rooms are to be looked at."""
+    """All keys with what is in them, but for moments that depend on when partitions are to be looked at."""
     with server.client(decode_responses=False) as keys:
         kinds: dict[bytes, Callable[[bytes], object]] = {
             b"string": keys.get,

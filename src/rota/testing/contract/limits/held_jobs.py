@@ -59,7 +59,7 @@ class HeldJobs:
             each.id: ("tenants", "7") for each in jobs[1:]
         }
         assert {(each.state, each.jobs) for each in store.counts()} == {(State.RUNNING, 1), (State.HELD, 2)}
-        assert store.rooms() == [LimitRow("tenants", "7", 1, 2)]
+        assert store.partitions() == [LimitRow("tenants", "7", 1, 2)]
         succeed(store, worker, *found.claimed)
         assert row(store, jobs[0].id).held_by is None
 

@@ -75,7 +75,7 @@ class LimitRaces:
         assert sum(concurrently(store, [work] * 4)) == 120
         sizes = {"tenant": 2, "concurrency of mail": 3, "post": 1}
         assert all(reached <= sizes[partition.limit] for partition, reached in most.items())
-        assert [(each.running, each.held) for each in store.rooms() if each.running or each.held] == []
+        assert [(each.running, each.held) for each in store.partitions() if each.running or each.held] == []
 
     def test_starts_of_a_rate_keep_their_distance_by_the_stores_clock(self, store: Store) -> None:
         limits = mail(rate="200/s")
@@ -98,7 +98,7 @@ class LimitRaces:
         starts = sorted(each.claimed_at or 0 for each in store.get([each.id for each in jobs]))
         assert min(later - earlier for earlier, later in pairwise(starts)) >= 5_000
 
-    def test_jobs_that_need_rooms_in_opposite_orders_do_not_block_each_other(self, store: Store) -> None:
+    def test_jobs_that_need_partitions_in_opposite_orders_do_not_block_each_other(self, store: Store) -> None:
         def of(*names: str) -> dict[str, list[Limit]]:
             return {"concurrency": [Limit(2, name=name) for name in names]}
 

@@ -83,7 +83,7 @@ class LimitSizes:
             now += found.next_in
         assert starts == [(each.id, number * 6 * SECOND) for number, each in enumerate(jobs)]
 
-    def test_a_job_that_reports_a_limit_of_others_closes_its_rooms(self, store: Store) -> None:
+    def test_a_job_that_reports_a_limit_of_others_closes_its_partitions(self, store: Store) -> None:
         worker = join_worker(store, lease=10 * LEASE)
         jobs = [job() for _ in range(3)]
         put(store, *jobs)

@@ -95,7 +95,7 @@ class LimitTable:
         assert held == {id: name for id, (name, _) in vector.held.items()}
         assert {id for id, each in rows.items() if each.state is State.HELD} == held.keys()
         assert {id for id, each in rows.items() if each.state is State.RUNNING} == set(vector.admitted)
-        known = {Partition(each.name, each.key): each for each in store.rooms()}
+        known = {Partition(each.name, each.key): each for each in store.partitions()}
         assert {f"{each}": kept.running for each, kept in known.items() if kept.running} == vector.running
         openings = {f"{each}": _opening(known.get(each), rate) for each, rate in vector.rates.items()}
         assert {text: at for text, at in openings.items() if at > 0} == vector.next_at

@@ -97,7 +97,7 @@ def load(store: Store, *jobs: ExportedJob) -> int:
 def load_partitions(store: Store, *partitions: LimitState) -> int:
     store.seal(INCOMING)
     try:
-        return store.load_rooms(INCOMING.id, partitions)
+        return store.load_partitions(INCOMING.id, partitions)
     finally:
         assert store.unseal(INCOMING)
 
@@ -106,7 +106,7 @@ def load_partitions(store: Store, *partitions: LimitState) -> int:
 class Transfers:
     def test_an_empty_store_dumps_nothing(self, store: Store) -> None:
         assert store.dump(None, 10) == []
-        assert store.dump_rooms(None, 10) == []
+        assert store.dump_partitions(None, 10) == []
         assert store.declarations() == []
 
     @pytest.mark.parametrize("size", [1, 3, 1_000])
@@ -206,7 +206,7 @@ class Transfers:
         with pytest.raises(StoreError, match="not sealed"):
             store.load(INCOMING.id, [exported()])
         with pytest.raises(StoreError, match="not sealed"):
-            store.load_rooms(INCOMING.id, [LimitState("mail", "", NOW)])
+            store.load_partitions(INCOMING.id, [LimitState("mail", "", NOW)])
         store.seal(OUTGOING)
         with pytest.raises(StoreError, match="being moved"):
             store.load("another", [exported()])
@@ -220,7 +220,7 @@ class Transfers:
         store.load(INCOMING.id, [exported()], now=NOW)
         with pytest.raises(StoreError, match="being moved into"):
             queued(store)
-        store.load_rooms(INCOMING.id, [LimitState("mail", "", NOW)])
+        store.load_partitions(INCOMING.id, [LimitState("mail", "", NOW)])
         with pytest.raises(StoreError, match="being moved into"):
             queued(store)
 
@@ -254,7 +254,7 @@ class Transfers:
         assert load(store, *sent) == 2
         assert dumped(store) == sent
         load_partitions(store, LimitState(text or "x", text, NOW, NOW, NOW))
-        assert LimitState(text or "x", text, NOW, NOW, NOW) in store.dump_rooms(None, 10)
+        assert LimitState(text or "x", text, NOW, NOW, NOW) in store.dump_partitions(None, 10)
 
     @pytest.mark.parametrize("args", [r'{"a":"\u0000"}', r'{"\u0000":"\ud800"}', '{"a":[1.50,1e400,-0]}'])
     def test_arguments_arrive_letter_by_letter(self, store: Store, args: str) -> None:
@@ -320,7 +320,7 @@ class Transfers:
         limits = mail(concurrency=Limit(1, name="mail"))
         sent = exported(State.RUNNING, task="mail", worker=lost.id, permits=(("mail", ""),))
         load(store, sent)
-        assert store.rooms() == [LimitRow("mail", "", 1, 0)]
+        assert store.partitions() == [LimitRow("mail", "", 1, 0)]
         worker = join_worker(store)
         waiting = job()
         put(store, waiting)
@@ -335,7 +335,7 @@ class Transfers:
         limits = mail(concurrency=Limit(1, name="mail"))
         jobs = [exported(State.HELD, task="mail", args="[[],{}]", held_by=("mail", ""), due=NOW - 9 + n) for n in range(3)]
         load(store, *jobs)
-        assert store.rooms() == [LimitRow("mail", "", 0, 3)]
+        assert store.partitions() == [LimitRow("mail", "", 0, 3)]
         worker = join_worker(store)
         taken = []
         while claimed := admit_all(store, worker, limits):
@@ -360,11 +360,11 @@ class Transfers:
         assert (dumped(store), store.counts(), store.attempts(sent.job.id)) == ([], [], [])
         assert [each.existed for each in put(store, new(key="k"))] == [False]
 
-    def test_rooms_are_dumped_page_by_page_and_arrive_as_they_were(self, store: Store) -> None:
+    def test_partitions_are_dumped_page_by_page_and_arrive_as_they_were(self, store: Store) -> None:
         partitions = [LimitState("rate", f'"{n}"', NOW - n, NOW + n, None if n % 2 else NOW + MINUTE) for n in range(25)]
         assert load_partitions(store, *partitions) == 25
         found: list[LimitState] = []
-        while page := store.dump_rooms(found[-1] if found else None, 4):
+        while page := store.dump_partitions(found[-1] if found else None, 4):
             assert len(page) <= 4
             found += page
         assert len(found) == 25
@@ -375,7 +375,7 @@ class Transfers:
         load_partitions(store, LimitState("mail", "", NOW, NOW + 5, None))
         assert load_partitions(store, LimitState("mail", "", NOW - 1, NOW + 4, None)) == 0
         assert load_partitions(store, LimitState("mail", "", NOW - 1, NOW + 6, NOW + 7)) == 1
-        assert store.dump_rooms(None, 10) == [LimitState("mail", "", NOW, NOW + 6, NOW + 7)]
+        assert store.dump_partitions(None, 10) == [LimitState("mail", "", NOW, NOW + 6, NOW + 7)]
 
     def test_a_rate_goes_on_where_it_was(self, store: Store) -> None:
         having(store, "limits")
@@ -383,7 +383,7 @@ class Transfers:
         worker = join_worker(store, now=NOW)
         put(store, job(), job())
         [first] = admit_all(store, worker, limits)
-        [seen] = store.dump_rooms(None, 10)
+        [seen] = store.dump_partitions(None, 10)
         assert (seen.name, seen.started_at) == ("mail", NOW)
         assert seen.keep_until is not None
         assert seen.keep_until >= NOW + MINUTE
