@@ -76,7 +76,7 @@ def test_a_permit_is_not_handed_over_in_a_paused_queue(store: Store) -> None:
     store.pause("default", now=NOW)
     request = ClaimRequest(worker, ("default",), 1, handover=Handover((MAIL,), {MAIL: (1, ("mail",))}), skip_paused=True)
     with open_channel(store) as channel:
-        channel.post(worker, [Completion(running.id, running.claim, Succeeded(), places=((MAIL, ""),))], request, NOW)
+        channel.post(worker, [Completion(running.id, running.claim, Succeeded(), permits=((MAIL, ""),))], request, NOW)
         assert next_result(channel).claimed == []
 
 

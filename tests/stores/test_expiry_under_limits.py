@@ -72,7 +72,7 @@ def hand_over_before_expiry(store: Store, worker: str) -> list[str]:
     request = ClaimRequest(worker, ("default",), 1, handover=Handover((MAIL,), {MAIL: (1, ("mail",))}), skip_paused=True)
     with open_channel(store) as channel:
         channel.post(
-            worker, [Completion(running.id, running.claim, Succeeded(), places=((MAIL, ""),))], request, NOW + 990 * MS
+            worker, [Completion(running.id, running.claim, Succeeded(), permits=((MAIL, ""),))], request, NOW + 990 * MS
         )
         return ids(next_result(channel).claimed)
 

@@ -22,7 +22,7 @@ def start_one_of_two(store: Store, worker: str, tenants: int) -> tuple[list[Comp
     put(store, *jobs)
     running = admit_all(store, worker, PER_TENANT, slots=len(jobs))
     assert ids(running) == [each.id for each in jobs[::2]]
-    ends = [Completion(each.id, each.claim, Succeeded(), places=((NAME, str(key)),)) for key, each in enumerate(running)]
+    ends = [Completion(each.id, each.claim, Succeeded(), permits=((NAME, str(key)),)) for key, each in enumerate(running)]
     return ends, [each.id for each in jobs[1::2]]
 
 

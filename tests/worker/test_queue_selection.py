@@ -58,7 +58,7 @@ def test_held_jobs_of_an_undeclared_queue_keep_their_priority(app: Rota) -> None
     found = app.store.admit(ClaimRequest(other, ("default", "x"), 10, 10), app._limit_registry)
     assert (len(found.claimed), found.held) == (1, 6)
     [blocker] = found.claimed
-    app.store.finish(other, [Completion(blocker.id, blocker.claim, Succeeded(), places=found.places[blocker.id])])
+    app.store.finish(other, [Completion(blocker.id, blocker.claim, Succeeded(), permits=found.permits[blocker.id])])
     with working(app):
         assert {job.wait(60).status for job in jobs} == {State.SUCCEEDED}
     assert ran == ["high"] * 3 + ["low"] * 3

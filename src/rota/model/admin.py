@@ -74,7 +74,7 @@ class ExportedJob(Struct, frozen=True):
     """The unsuccessful attempts, oldest first."""
     looks: int = 0
     """How many times in a row it was released because the worker did not know its task."""
-    places: Permits = ()
+    permits: Permits = ()
     """The limit permits that it holds while running, by limit name and partition key."""
     links: Sequence[Link] = ()
     """Its dependencies and steps. The parent of a link without an outcome may be loaded before or after the job.

@@ -169,7 +169,7 @@ class LimitsMachine(RuleBasedStateMachine):
         chosen = {ids[number % len(ids)] for number in which}
         worker = self.running[min(chosen)][0]
         ends = [
-            Completion(id, self.running[id][1].claim, outcome, keep=keep, places=self.running[id][2])
+            Completion(id, self.running[id][1].claim, outcome, keep=keep, permits=self.running[id][2])
             for id in sorted(chosen)
             if self.running[id][0] == worker
         ]
@@ -184,7 +184,7 @@ class LimitsMachine(RuleBasedStateMachine):
         worker, claimed, permits = self.running[id]
         partitions = self.limits.instances(id, claimed.task, claimed.args)
         closes = tuple((partition.limit, partition.key) for partition in partitions)
-        end = Completion(id, claimed.claim, Again(BROKEN, duration), places=permits, closes=closes, closes_for=duration)
+        end = Completion(id, claimed.claim, Again(BROKEN, duration), permits=permits, closes=closes, closes_for=duration)
         self.store.finish(worker, [end], now=self.now)
         self._ended([id])
         for partition in partitions:
@@ -197,7 +197,7 @@ class LimitsMachine(RuleBasedStateMachine):
         """Completing an attempt with a stale claim number changes nothing."""
         id = list(self.running)[which % len(self.running)]
         worker, claimed, permits = self.running[id]
-        end = Completion(id, claimed.claim - 1, Succeeded(), places=permits)
+        end = Completion(id, claimed.claim - 1, Succeeded(), permits=permits)
         assert self.store.finish(worker, [end], now=self.now).counted == set()
 
     @precondition(lambda self: len(self.workers) > 1)
@@ -301,7 +301,7 @@ class LimitsMachine(RuleBasedStateMachine):
                 self.usage[partition] = Usage(0, self.now, self.usage.get(partition, Usage()).closed_until)
             permits = [partition for partition in needs if isinstance(sizes[partition.limit], Concurrency)]
             taken = tuple((partition.limit, partition.key) for partition in permits)
-            assert found.places.get(claimed.id, ()) == taken
+            assert found.permits.get(claimed.id, ()) == taken
             assert claimed.id not in self.running
             self.running[claimed.id] = (worker, claimed, taken)
             if permits:

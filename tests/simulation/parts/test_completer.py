@@ -177,7 +177,7 @@ def test_the_units_that_a_job_reported_are_charged_and_its_permits_freed(parts, 
     attempt.reserve(Reservation((("api", ""),), 0.0, 0, {"api": monotonic() + 1}))
     attempt.spend("api", 8)
     completion = worker.completer.completion(attempt, outcome)
-    assert ([charge.units for charge in completion.charges], completion.places) == ([3], permits)
+    assert ([charge.units for charge in completion.charges], completion.permits) == ([3], permits)
 
 
 def test_a_cooldown_is_written_with_the_outcome(parts):

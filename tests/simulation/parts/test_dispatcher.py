@@ -153,7 +153,7 @@ def test_a_waiting_job_is_released_within_two_checks_after_its_limit_has_shrunk(
     worker = parts(concurrency=Limit(100, name="wide"))
     worker.task.enqueue_many([()] * 2)
     admitted = worker.store.admit(ClaimRequest(worker.id, ("default",), 2, slots=2), worker.app._limit_registry, None)
-    worker.slots.add(attempts := worker.fetcher.attempts(admitted.claimed, worker.id, admitted.places))
+    worker.slots.add(attempts := worker.fetcher.attempts(admitted.claimed, worker.id, admitted.permits))
     dispatch(worker)
     assert [worker.row(each).state for each in attempts] == [State.RUNNING] * 2
     worker.store.set_limit("wide", Concurrency(1))

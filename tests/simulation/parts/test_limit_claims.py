@@ -42,7 +42,7 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
     worker = parts(concurrency=1)
     job = worker.claim()[0].job
     Claims(worker).handle_reply(
-        PendingRequest([], [], None, worker.id, 0, 0.0), FinishResult(frozenset(), [job], places={job.id: permits})
+        PendingRequest([], [], None, worker.id, 0, 0.0), FinishResult(frozenset(), [job], permits={job.id: permits})
     )
     released = [(each.permits, type(outcome)) for each, outcome in worker.completer.buffered(worker.id)]
     assert ([each.permits for each in worker.started], released) == (
@@ -54,7 +54,7 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
 def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
     worker = parts(concurrency=1)
     worker.poller.should_claim = False
-    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, places=permits)], None, worker.id, 0, 0.0)
+    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, permits=permits)], None, worker.id, 0, 0.0)
     Claims(worker).handle_reply(sent, FinishResult(frozenset(), []))
     assert worker.poller.should_claim == bool(permits)
 

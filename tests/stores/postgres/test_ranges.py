@@ -114,7 +114,7 @@ class Rig:
         request = ClaimRequest(self.worker, QUEUES, 100, handover=Handover((MAIL,), {MAIL: (size, ("mail",))}))
         with open_channel(self.store) as channel:
             channel.post(
-                self.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended], request
+                self.worker, [Completion(job.id, job.claim, Succeeded(), permits=((MAIL, ""),)) for job in ended], request
             )
             return list(next_result(channel).claimed)
 
@@ -239,7 +239,7 @@ def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig
         if chance.randrange(2):
             started = rig.hand_over(ended, 3)
         else:
-            rig.store.finish(rig.worker, [Completion(job.id, job.claim, Succeeded(), places=((MAIL, ""),)) for job in ended])
+            rig.store.finish(rig.worker, [Completion(job.id, job.claim, Succeeded(), permits=((MAIL, ""),)) for job in ended])
             started = rig.admit(3)
         assert [job.id for job in started] == expected
         running += started
@@ -254,7 +254,7 @@ def test_the_permits_of_an_earlier_release_count_and_its_deletions_hide_none(rig
     [quick] = rig.admit(3, jobs=1)
     for _ in range(3):
         [quick] = rig.hand_over([quick], 3)
-    rig.store.finish(rig.worker, [Completion(quick.id, quick.claim, Succeeded(), places=((MAIL, ""),))])
+    rig.store.finish(rig.worker, [Completion(quick.id, quick.claim, Succeeded(), permits=((MAIL, ""),))])
     rig.other.execute("delete from rota_places where not jobs ?| %s", ([theirs.id, slow.id],))
     assert len(rig.admit(3)) == 1
 

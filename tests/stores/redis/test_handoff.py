@@ -82,7 +82,7 @@ def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_the
         put(store, first)
         assert line.wait(SOON, bell, deliverable(worker))
         result = next_result(line)
-        assert ([job.id for job in result.claimed], result.places) == ([first.id], {first.id: (("api", ""),)})
+        assert ([job.id for job in result.claimed], result.permits) == ([first.id], {first.id: (("api", ""),)})
         assert [(each.name, each.running) for each in store.partitions()] == [("api", 1)]
         line.wait(AWHILE, bell, deliverable(worker))
         put(store, second)

@@ -35,7 +35,9 @@ def no_rescans(monkeypatch: pytest.MonkeyPatch) -> None:
 def run_next(store: Any, request: ClaimRequest, limits: DeclaredLimits) -> Claimed:
     found = store.admit(request, limits, NOW)
     [each] = found.claimed
-    store.finish(request.worker, [Completion(each.id, each.claim, Succeeded(), places=found.places.get(each.id, ()))], now=NOW)
+    store.finish(
+        request.worker, [Completion(each.id, each.claim, Succeeded(), permits=found.permits.get(each.id, ()))], now=NOW
+    )
     return each
 
 

@@ -85,6 +85,6 @@ def test_a_store_without_limits_gets_them_and_keeps_its_jobs(
         [claimed] = found.claimed
         assert claimed.id == jobs[0]
         assert {each.state for each in store.get(jobs[1:])} == {State.HELD}
-        store.finish(worker.id, [Completion(claimed.id, claimed.claim, Succeeded(), places=found.places[claimed.id])])
+        store.finish(worker.id, [Completion(claimed.id, claimed.claim, Succeeded(), permits=found.permits[claimed.id])])
         assert [each.id for each in admit(store, worker.id, ONE, now=None).claimed] == [jobs[1]]
         store.close()

@@ -104,7 +104,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
         "plain": False,
         "looks": exported.looks or None,
         "partition": job.held_by,
-        "permits": exported.places or None,
+        "permits": exported.permits or None,
         "exact": records.exact_digits(job.due),
         "linked": bool(exported.links) or None,
         "cancelled_by": job.cancelled_by and records.compact_id(job.cancelled_by),

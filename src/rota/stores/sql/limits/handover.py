@@ -17,7 +17,7 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
     A separate query locks the partitions first. The handover's statement then takes its snapshot after the locks, and so sees
     every earlier claim in those partitions.
     """
-    freed = {partition for completion in completions for partition in completion.places}
+    freed = {partition for completion in completions for partition in completion.permits}
     cooldowns = [(*partition, completion.closes_for) for completion in completions for partition in completion.closes]
     locked = freed.union((name, key) for name, key, _ in cooldowns)
     calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]

@@ -53,7 +53,7 @@ class HeldJobs:
         put(store, *jobs)
         found = admit(store, worker, limits)
         assert (ids(found.claimed), found.held) == ([jobs[0].id], 2)
-        assert found.places == {jobs[0].id: (("tenants", "7"),)}
+        assert found.permits == {jobs[0].id: (("tenants", "7"),)}
         assert [(each.state, each.held_by) for each in store.get([jobs[1].id])] == [(State.HELD, ("tenants", "7"))]
         assert {each.id: each.held_by for each in store.find(Filter(states=HELD), 10)} == {
             each.id: ("tenants", "7") for each in jobs[1:]

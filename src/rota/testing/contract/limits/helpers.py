@@ -62,7 +62,7 @@ def admit(
     at_once: int | None = None,
 ) -> AdmissionResult:
     found = store.admit(ClaimRequest(worker, tuple(queues), slots if limit is None else limit, slots, at_once), limits, now=now)
-    _permits.update(found.places)
+    _permits.update(found.permits)
     return found
 
 
@@ -72,7 +72,7 @@ _permits: dict[str, Permits] = {}
 
 def completion_of(claimed: Claimed | JobRow, outcome: Outcome | None = None, **fields: Any) -> Completion:
     """Return the completion of an admitted attempt, with its permits."""
-    return Completion(claimed.id, claimed.claim, outcome or Succeeded(), places=_permits.get(claimed.id, ()), **fields)
+    return Completion(claimed.id, claimed.claim, outcome or Succeeded(), permits=_permits.get(claimed.id, ()), **fields)
 
 
 def admit_all(store: Store, worker: str, limits: DeclaredLimits, now: Micros | None = NOW, slots: int = 100) -> list[Claimed]:

@@ -78,7 +78,7 @@ class LimitSizes:
         for _ in jobs:
             found = admit(store, worker, limits, now=now)
             starts += [(each.id, now - NOW) for each in found.claimed]
-            assert found.places == {}
+            assert found.permits == {}
             assert found.next_in == 6 * SECOND
             now += found.next_in
         assert starts == [(each.id, number * 6 * SECOND) for number, each in enumerate(jobs)]

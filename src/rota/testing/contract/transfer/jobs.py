@@ -143,7 +143,7 @@ class Transfers:
         put(store, job(arguments={"tenant": 7}), job(), job("post"))
         limits = mail(concurrency=[Limit(5, name="all"), Limit(1, key=lambda tenant=None: tenant, name="tenants")])
         assert len(admit(store, worker, limits).claimed) == 3
-        permits = [each.places for each in dumped(store)]
+        permits = [each.permits for each in dumped(store)]
         assert [len(each) for each in permits] == [2, 2, 0]
         assert permits[0] == (("all", ""), ("tenants", "7"))
 

@@ -120,7 +120,7 @@ class PermitKeeper:
                 each.job.claim,
                 final_outcome(each, _RELEASED),
                 each.took,
-                places=each.permits,
+                permits=each.permits,
                 closes=each.permits if each in running else (),
                 closes_for=EXIT_COOLDOWN,
             )
