@@ -510,7 +510,7 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     ),
     "... and its queue is paused": (partial(problem_is_hidden, hide=lambda app: app.pause("default")), [(UNKNOWN, 3)]),
     "... and a transfer locks the store": (
-        partial(problem_is_hidden, hide=lambda app: app.store.seal(LOCK)),
+        partial(problem_is_hidden, hide=lambda app: app.store.acquire_transfer_lock(LOCK)),
         [(UNKNOWN, 3), ("critical: sealed", 6)],
     ),
     "a queue is unserved, and the last worker stops": (

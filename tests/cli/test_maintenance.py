@@ -101,7 +101,7 @@ def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
 
 @pytest.mark.all_stores
 def test_purge_of_a_locked_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
-    shop.app.store.seal(TransferLock("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
+    shop.app.store.acquire_transfer_lock(TransferLock("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
     assert "no finished job is old enough" in call("purge")
     assert "no finished job is old enough" in call("purge", "--yes")
     refused = call.result("purge", "--failed", "0", "--yes")

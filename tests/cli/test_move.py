@@ -234,7 +234,7 @@ def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> Non
     assert "Traceback" not in ended.stderr
     for url in urls:
         with opened(url) as store:
-            assert store.sealed() is not None
+            assert store.transfer_lock() is not None
 
 
 def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:

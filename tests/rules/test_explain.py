@@ -214,7 +214,7 @@ REASON = f"{MOVING}; that is why it does not run here, with or without workers."
 def test_under_a_transfer_lock_it_is_reported_first_that_the_jobs_are_moved_and_nothing_of_workers(
     waiting: JobRow, then: list[str], workers: list[WorkerRow]
 ) -> None:
-    found = explain(waiting, NOW, workers, room(Concurrency(2), 2), ["a", "b"], ahead=3, seal=LEAVING)
+    found = explain(waiting, NOW, workers, room(Concurrency(2), 2), ["a", "b"], ahead=3, transfer_lock=LEAVING)
     assert found.sentences == [REASON, *then]
     assert found.seal == LEAVING
 
@@ -222,7 +222,7 @@ def test_under_a_transfer_lock_it_is_reported_first_that_the_jobs_are_moved_and_
 def test_under_a_transfer_lock_a_pause_is_reported_and_no_way_to_end_it() -> None:
     for until, end in ((None, ""), (NOW + MINUTE, ", until 2030-03-17 17:47:40+00:00, for another 60 s")):
         pause = PauseRow("goods", NOW - 30 * SECOND, until, "Ada")
-        said = explain(job(State.QUEUED), NOW, pause=pause, seal=LEAVING).sentences
+        said = explain(job(State.QUEUED), NOW, pause=pause, transfer_lock=LEAVING).sentences
         assert said == [REASON, SINCE, f"Queue 'goods' has been paused by Ada for 30 s{end}."]
 
 
@@ -230,14 +230,14 @@ def test_under_a_transfer_lock_a_running_job_belongs_to_the_next_store() -> None
     running = job(State.RUNNING, claim=2, claimed_at=NOW - 3 * SECOND, worker="w1")
     taken = "That worker's lease expired before the transfer: the first worker on the target will rescue the job."
     for workers, name in (([worker(lease=-9 * SECOND)], "host:1 (w1)"), ([], "w1")):
-        said = explain(running, NOW, workers, seal=LEAVING).sentences
+        said = explain(running, NOW, workers, transfer_lock=LEAVING).sentences
         assert said == [REASON, f"It began 3 s ago on worker {name}, attempt 2 of 5. {taken}"]
 
 
 def test_under_a_transfer_lock_a_finished_job_reports_where_the_jobs_are_and_how_it_ended() -> None:
     """Why it does not run is no question, and to run it again would be refused."""
     ended = job(State.FAILED, claim=5, took=4, reason="no", finished_at=NOW - 300 * SECOND)
-    [where, how] = explain(ended, NOW, seal=LEAVING).sentences
+    [where, how] = explain(ended, NOW, transfer_lock=LEAVING).sentences
     assert where == f"{MOVING}."
     assert how.startswith("It failed 5 min ago")
 

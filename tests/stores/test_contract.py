@@ -36,7 +36,7 @@ CHEAP_ON_POSTGRES = (
 """The modules and tests whose first case is cheap on Postgres, which costs four times as much as SQLite and shares most SQL."""
 ALL_CASES = ("fences", "test_claim_passes_over_jobs_in_other_states", "test_outcome_is_kept_until_the_last_follower_is_gone")
 """Those of them in which each case checks another condition of a query."""
-FIRST_CASE = ("extremes", "races", "test_any_text_arrives", "test_all_goes_on_once_a_seal_is_lifted")
+FIRST_CASE = ("extremes", "races", "test_any_text_arrives", "test_all_goes_on_once_a_transfer_lock_is_lifted")
 """On SQLite and Redis the contract is cheap, except for the further cases of these."""
 SLOW = (
     "test_a_large_turn_goes_both_ways",

@@ -56,12 +56,12 @@ def test_a_worker_that_waits_for_a_transfer_lock_starts_when_it_is_released(
     lock = TransferLock("move", "here", "there", 0, leaving=True)
     with Rota(shared_url) as app:
         job = app.task(lambda: None, name="t").enqueue()
-        app.store.seal(lock)
+        app.store.acquire_transfer_lock(lock)
         worker = Worker(app)
         worker.start()
         try:
             eventually(lambda: lock.words in caplog.text)
-            app.store.unseal(lock)
+            app.store.release_transfer_lock(lock)
             assert job.wait(60).status is State.SUCCEEDED
         finally:
             worker.stop()

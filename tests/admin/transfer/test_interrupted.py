@@ -85,13 +85,13 @@ def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple
     source, target = urls
     some(source)
     move(source, target)
-    seal = left(source)
+    lock = left(source)
     with opened(target) as store:
-        store.seal(replace(seal, leaving=False, done=False))
+        store.acquire_transfer_lock(replace(lock, leaving=False, done=False))
     moved = move(source, target)
     assert (moved.total, moved.loaded, moved.differences) == (40, 0, [])
     with opened(target) as store:
-        assert store.sealed() is None
+        assert store.transfer_lock() is None
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
@@ -99,7 +99,7 @@ def test_a_move_that_was_killed_before_it_locked_the_target_goes_on(urls: tuple[
     source, target = urls
     some(source)
     with opened(source) as store:
-        store.seal(TransferLock(new_id(), _place(source), _place(target), 1, leaving=True))
+        store.acquire_transfer_lock(TransferLock(new_id(), _place(source), _place(target), 1, leaving=True))
     assert move(source, target).loaded == 40
 
 

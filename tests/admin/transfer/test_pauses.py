@@ -30,9 +30,9 @@ def test_a_repeated_move_never_resumes_a_queue_that_an_earlier_run_paused(
     prepare = moving._prepare
     seen: list[list[PauseRow]] = []
 
-    def twice(ours: Endpoint, theirs: Endpoint, seal: TransferLock) -> None:
-        prepare(ours, theirs, seal)
-        theirs.store.unseal(replace(seal, leaving=False))
+    def twice(ours: Endpoint, theirs: Endpoint, lock: TransferLock) -> None:
+        prepare(ours, theirs, lock)
+        theirs.store.release_transfer_lock(replace(lock, leaving=False))
         resume = theirs.store.resume
 
         def seen_then_resumed(queue: str) -> bool:
@@ -40,7 +40,7 @@ def test_a_repeated_move_never_resumes_a_queue_that_an_earlier_run_paused(
             return resume(queue)
 
         monkeypatch.setattr(theirs.store, "resume", seen_then_resumed)
-        prepare(ours, theirs, seal)
+        prepare(ours, theirs, lock)
 
     monkeypatch.setattr(moving, "_prepare", twice)
     assert move(source, target).differences == []
@@ -70,9 +70,9 @@ def test_a_target_that_is_resumed_while_the_move_begins_is_not_moved_to(
 
     def resumed(ours: Endpoint, theirs: Endpoint) -> None:
         monkeypatch.setattr(moving, "check_pauses", check)
-        sealed = theirs.store.sealed()
-        assert sealed is not None
-        theirs.store.unseal(sealed)  # as if it had come before the seal
+        current = theirs.store.transfer_lock()
+        assert current is not None
+        theirs.store.release_transfer_lock(current)  # as if it had come before the lock
         theirs.store.resume("mail")
         check(ours, theirs)
 

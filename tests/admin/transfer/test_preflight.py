@@ -23,13 +23,13 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 def refused(source: str, target: str, words: str) -> str:
     """What is said of a move that is refused; the source is as open as it was, and a look is refused likewise."""
     with opened(source) as store:
-        before = store.sealed()
+        before = store.transfer_lock()
     with pytest.raises((StoreError, ConfigError), match=words):
         look(source, target)
     with pytest.raises((StoreError, ConfigError), match=words) as said:
         move(source, target)
     with opened(source) as store:
-        assert store.sealed() == before
+        assert store.transfer_lock() == before
     return str(said.value)
 
 

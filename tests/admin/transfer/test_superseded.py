@@ -48,7 +48,7 @@ def test_a_store_that_was_opened_again_is_not_locked_once_more(
     [new] = some(source, 1)
     assert new in ids(source)
     with opened(target) as store:
-        assert store.sealed() is not None
+        assert store.transfer_lock() is not None
 
 
 @pytest.mark.parametrize("urls", [("postgres", "redis")], indirect=True, ids="-".join)
@@ -59,8 +59,8 @@ def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
     some(source)
     check = moving.check_lock_held
 
-    def overtaken(ours: Endpoint, seal: TransferLock) -> None:
-        check(ours, seal)
+    def overtaken(ours: Endpoint, lock: TransferLock) -> None:
+        check(ours, lock)
         if len(ids(target)) == 40:
             reopen(source)
 
@@ -70,7 +70,7 @@ def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
     [new] = some(source, 1)
     assert new in ids(source)
     with opened(target) as store:
-        assert store.sealed() is not None
+        assert store.transfer_lock() is not None
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
@@ -91,7 +91,7 @@ def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, st
         move(source, target)
     assert left(source).done
     with opened(target) as store:
-        assert store.sealed() is None
+        assert store.transfer_lock() is None
         assert Endpoint(store).states() != {}
     assert ids(target) == jobs[1:]
 
@@ -110,21 +110,21 @@ def test_a_run_that_is_overtaken_as_it_begins_opens_neither_store(
         if stage.jobs == 2 * FEW and not ends:
             raise KeyboardInterrupt
 
-    def overtaken(ours: Endpoint, theirs: Endpoint, seal: TransferLock) -> None:
+    def overtaken(ours: Endpoint, theirs: Endpoint, lock: TransferLock) -> None:
         monkeypatch.setattr(moving, "_prepare", prepare)
         if ends:
             assert move(source, target, stop).differences == []
         else:
             with pytest.raises(KeyboardInterrupt):
                 move(source, target, stop)
-        prepare(ours, theirs, seal)
+        prepare(ours, theirs, lock)
 
     monkeypatch.setattr(moving, "_prepare", overtaken)
     with pytest.raises(StoreError, match=r"another `rota move` (has ended|goes on with) this move"):
         move(source, target)
     with opened(source) as ours, opened(target) as theirs:
-        assert ours.sealed() is not None
-        assert (theirs.sealed() is None) is ends
+        assert ours.transfer_lock() is not None
+        assert (theirs.transfer_lock() is None) is ends
     assert move(source, target).differences == []
     assert len(ids(target)) == 4 * FEW
 
@@ -167,10 +167,10 @@ def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str,
     with Rota(target) as app:
         app.delete(jobs[0])
     with opened(target) as store:
-        store.seal(replace(left(source), leaving=False, done=False, run="0001 late"))
+        store.acquire_transfer_lock(replace(left(source), leaving=False, done=False, run="0001 late"))
     assert move(source, target).differences == []
     with opened(target) as store:
-        assert store.sealed() is None
+        assert store.transfer_lock() is None
     assert ids(target) == jobs[1:]
 
 
@@ -188,19 +188,19 @@ def test_a_run_that_took_over_and_was_overtaken_leaves_a_target_in_use_open(
         move(source, target, once(lambda stage: stage.jobs == FEW, stop))
     take_over = moving._take_over
 
-    def overtaken(ours: Endpoint, theirs: Endpoint, seal: TransferLock) -> TransferLock:
+    def overtaken(ours: Endpoint, theirs: Endpoint, lock: TransferLock) -> TransferLock:
         monkeypatch.setattr(moving, "_take_over", take_over)
-        seal_target = theirs.store.seal
+        lock_target = theirs.store.acquire_transfer_lock
 
         def late(arriving: TransferLock) -> None:
             assert move(source, target).differences == []
-            seal_target(arriving)
+            lock_target(arriving)
 
-        monkeypatch.setattr(theirs.store, "seal", late)
-        return take_over(ours, theirs, seal)
+        monkeypatch.setattr(theirs.store, "acquire_transfer_lock", late)
+        return take_over(ours, theirs, lock)
 
     monkeypatch.setattr(moving, "_take_over", overtaken)
     with pytest.raises(StoreError, match="another `rota move` has ended this move meanwhile"):
         move(source, target)
     with opened(target) as store:
-        assert store.sealed() is None
+        assert store.transfer_lock() is None

@@ -30,7 +30,7 @@ def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small
     assert moved.total == moved.loaded == len(ids(source))
     assert {state for state, number in moved.states.items() if number} == set(State)
     with opened(target) as store:
-        assert store.sealed() is None
+        assert store.transfer_lock() is None
         assert [worker.name for worker in store.workers()] == ["lost one"]
 
 

@@ -245,5 +245,5 @@ def test_a_transaction_that_is_open_is_waited_for_or_named(
             with pytest.raises(StoreError, match=r"transactions that write to rota_jobs .*process \d+ holds the lock"):
                 move(source, f"sqlite:///{tmp_path / 'new.db'}")
             connection.commit()
-            assert app.store.sealed() is None
+            assert app.store.transfer_lock() is None
             assert move(source, f"sqlite:///{tmp_path / 'new.db'}").total == 41

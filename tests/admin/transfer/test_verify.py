@@ -49,7 +49,7 @@ def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
 
 
 def _meddling(target: str, *statements: str) -> Callable[[Stage], None]:
-    """Has the target changed behind the seal once all has arrived."""
+    """Has the target changed behind the lock once all has arrived."""
     meddled: list[Stage] = []
 
     def meddle(stage: Stage) -> None:
@@ -104,7 +104,7 @@ def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: st
     assert [each for each in moved.differences if re.search(words, each)], moved.differences
     for url in files:
         with opened(url) as store:
-            assert store.sealed() is not None
+            assert store.transfer_lock() is not None
     assert reopen(source).done is False
     assert len(some(source, 1)) == 1
 

@@ -139,10 +139,10 @@ def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Sto
     moved = ExportedJob(row(store, claimed.id))
     store.leave(worker, now=NOW)
     change(store, Transition.DELETE, claimed.id)
-    seal = TransferLock("1", "there", "here", NOW, leaving=False)
-    store.seal(seal)
+    lock = TransferLock("1", "there", "here", NOW, leaving=False)
+    store.acquire_transfer_lock(lock)
     assert store.load("1", [moved], now=NOW) == 1
-    store.unseal(seal)
+    store.release_transfer_lock(lock)
     assert store.unfinished() == [Unfinished("mail", State.RUNNING, worker, 1, NOW)]
     assert store.counts() == [Count("mail", "tests.task", State.RUNNING, 1, NOW)]
     assert ids(store.find(Filter((State.RUNNING,)), 10)) == ids(store.find(Filter(worker=worker), 10)) == [claimed.id]

@@ -214,10 +214,10 @@ def test_a_time_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: Sto
     assert (row(store, near).due, row(store, far).due) == (last - 1, last)
     wholes = store.dump(None, 10)
     store.change(Transition.DELETE, [near, far], now=NOW)
-    seal = TransferLock("a move", "there", "here", NOW, leaving=False)
-    store.seal(seal)
-    assert store.load(seal.id, wholes, now=NOW) == 2
-    store.unseal(seal)
+    lock = TransferLock("a move", "there", "here", NOW, leaving=False)
+    store.acquire_transfer_lock(lock)
+    assert store.load(lock.id, wholes, now=NOW) == 2
+    store.release_transfer_lock(lock)
     assert (row(store, near).due, row(store, far).due) == (last - 1, last)
     store.edit(Edit(run_at=5), [near, far], now=NOW)
     assert [each.due for each in claim(store, join(store))] == [5, 5]

@@ -293,8 +293,8 @@ def test_a_transfer_lock_that_goes_while_it_is_looked_at_is_seen_or_not(
     path: Path, url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is taken off just when the look knows that it is there, and has not read it."""
-    seal = TransferLock("a move", url, "sqlite:////there.db", 1, leaving=True)
-    store.seal(seal)
+    lock = TransferLock("a move", url, "sqlite:////there.db", 1, leaving=True)
+    store.acquire_transfer_lock(lock)
     look = transfer_lock.current
 
     def meanwhile(run: Run) -> TransferLock | None:
@@ -309,8 +309,8 @@ def test_a_transfer_lock_that_goes_while_it_is_looked_at_is_seen_or_not(
 
     with closing(sqlite3.connect(path)) as other:
         monkeypatch.setattr(transfer_lock, "current", meanwhile)
-        assert store.sealed() in (seal, None)
-        assert store.sealed() is None
+        assert store.transfer_lock() in (lock, None)
+        assert store.transfer_lock() is None
 
 
 @pytest.mark.parametrize("url", ["memory://", "sqlite:///jobs.db"])

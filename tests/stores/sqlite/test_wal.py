@@ -72,7 +72,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "put schedules": lambda store, id: store.put_schedules([(None, DUE)]),
     "schedules": lambda store, id: store.schedules(),
     "fire": lambda store, id: store.fire(DUE, FIRED, NewJob(new_id(), "t", "q", "{}")),
-    "load schedules": lambda store, id: _sealed(store, lambda: store.load_schedules("s", [DUE])),
+    "load schedules": lambda store, id: _under_transfer_lock(store, lambda: store.load_schedules("s", [DUE])),
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),
     "latest": lambda store, id: store.latest(State.FAILED, 1),
@@ -91,9 +91,11 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "dump": lambda store, id: store.dump(None, 1),
     "dump partitions": lambda store, id: store.dump_partitions(None, 1),
     "declarations": lambda store, id: store.declarations(),
-    "sealed": lambda store, id: store.sealed(),
-    "load": lambda store, id: _sealed(store, lambda: store.load("s", store.dump(None, 1))),
-    "load partitions": lambda store, id: _sealed(store, lambda: store.load_partitions("s", [LimitState("l", "", 1)])),
+    "transfer_lock": lambda store, id: store.transfer_lock(),
+    "load": lambda store, id: _under_transfer_lock(store, lambda: store.load("s", store.dump(None, 1))),
+    "load partitions": lambda store, id: _under_transfer_lock(
+        store, lambda: store.load_partitions("s", [LimitState("l", "", 1)])
+    ),
 }
 LOOKS |= {
     name.replace("_", " "): lambda store, id, name=name, arguments=arguments: getattr(store, name)(*arguments(id))
@@ -137,11 +139,11 @@ def store(path: Path) -> Iterator[Store]:
     store.close()
 
 
-def _sealed(store: Store, do: Callable[[], object]) -> None:
-    seal = TransferLock("s", "here", "there", 0, leaving=False)
-    store.seal(seal)
+def _under_transfer_lock(store: Store, do: Callable[[], object]) -> None:
+    lock = TransferLock("s", "here", "there", 0, leaving=False)
+    store.acquire_transfer_lock(lock)
     do()
-    assert store.unseal(seal)
+    assert store.release_transfer_lock(lock)
 
 
 @pytest.mark.slow

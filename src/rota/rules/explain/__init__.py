@@ -91,7 +91,7 @@ def explain(
     holders: Sequence[str] = (),
     ahead: int | None = None,
     pause: PauseRow | None = None,
-    seal: TransferLock | None = None,
+    transfer_lock: TransferLock | None = None,
     locked: bool = False,
     wait: Wait | None = None,
     stalls: Sequence[Stall] = (),
@@ -108,8 +108,8 @@ def explain(
 ) -> Explanation:
     """Explain a job's state.
 
-    `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `seal` is the
-    store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
+    `room` is the full limit partition that holds the job or would hold it, `pause` is its queue's pause, and `transfer_lock` is
+    the store's transfer lock. Under a transfer lock, the explanation suggests no action that the store would refuse. `locked`
     means that an open transaction has locked the job, `wait` is what a scheduled job waits for, and `stalls` are the
     stalled workers that could run it. `load` is that of the workers that could run a queued job, and `task` is the job's task
     if its code is known. `items` is how many items wait for the job's batch. `blamed` means that it kills its workers,
@@ -119,7 +119,7 @@ def explain(
     """
     if line is not None and not line.is_cut:
         ahead = line.ahead
-    if seal is None:
+    if transfer_lock is None:
         is_capped = load is not None and len(load.capped) == len(load.workers)
         is_stuck = locked or is_capped or _all_stalled(job, now, workers, stalls)
         text = [
@@ -138,10 +138,10 @@ def explain(
             _expiry(job, now),
         ]
     else:
-        text = _locked_sentences(seal, job, now, workers, pause)
+        text = _locked_sentences(transfer_lock, job, now, workers, pause)
     sentences = [each for each in text if each]
     return Explanation(
-        job.id, job.task, job.queue, job.state, job.earliest, sentences, room, list(holders), ahead, pause, seal, wait,
+        job.id, job.task, job.queue, job.state, job.earliest, sentences, room, list(holders), ahead, pause, transfer_lock, wait,
         job.blocked, call,
     )  # fmt: skip
 

@@ -58,11 +58,11 @@ class RedisHistory(RedisFeature):
         )
         return msgpack.decode(reply, type=bool)
 
-    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
-        """Import history under the transfer lock whose id is `seal`."""
+    def load_history(self, lock_id: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        """Import history under the transfer lock whose id is `lock_id`."""
         client = self._ready()
-        transfer_lock.check_held(transfer.current_lock(client), seal)
-        if not msgpack.decode(client.run("load_history", seal, _history_ranges(delete), _history_rows(put)), type=bool):
+        transfer_lock.check_held(transfer.current_lock(client), lock_id)
+        if not msgpack.decode(client.run("load_history", lock_id, _history_ranges(delete), _history_rows(put)), type=bool):
             raise StoreError("this store is not locked for importing history: another `rota move` may have finished")
 
 

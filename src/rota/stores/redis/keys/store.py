@@ -54,14 +54,14 @@ class RedisKeys(RedisFeature):
     def delete_key(self, key: LastingKey) -> None:
         self._ready().run("delete_key", *key.name, records.compact_id(key.job))
 
-    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+    def load_keys(self, lock_id: str, keys: Sequence[LastingKey]) -> None:
         client = self._ready()
         for batch in batched(keys):
             entries = [_encode_key(key) for key in batch]
             # The script returns false if the store does not have this transfer lock. `check_held` then reads the lock again and
             # raises. If the store has regained the lock in between, `check_held` does not raise and the script is repeated.
-            while not msgpack.decode(client.run("load_keys", seal, entries), type=bool):
-                transfer_lock.check_held(current_lock(client), seal)
+            while not msgpack.decode(client.run("load_keys", lock_id, entries), type=bool):
+                transfer_lock.check_held(current_lock(client), lock_id)
 
 
 def held(client: Client, names: Sequence[KeyName], now: Micros | None) -> set[KeyName]:

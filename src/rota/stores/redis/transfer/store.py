@@ -30,16 +30,16 @@ _loaded = msgpack.Decoder(int | str | None).decode
 
 
 class RedisTransfer(RedisFeature):
-    def seal(self, seal: TransferLock) -> None:
+    def acquire_transfer_lock(self, lock: TransferLock) -> None:
         # While the store is locked, scripts that write fail with the message `refusal`.
-        refusal, text = transfer_lock.error_text(seal), transfer_lock.to_json(seal)
-        existing = _lock_text(self._ready().run("transfer_lock", seal.id, seal.run, refusal, text, seal.done, seal.takes_over))
-        transfer_lock.check_acquirable(None if existing is None else transfer_lock.from_json(existing), seal)
+        refusal, text = transfer_lock.error_text(lock), transfer_lock.to_json(lock)
+        existing = _lock_text(self._ready().run("transfer_lock", lock.id, lock.run, refusal, text, lock.done, lock.takes_over))
+        transfer_lock.check_acquirable(None if existing is None else transfer_lock.from_json(existing), lock)
 
-    def unseal(self, seal: TransferLock) -> bool:
-        return msgpack.decode(self._ready().run("transfer_unlock", transfer_lock.to_json(seal)), type=bool)
+    def release_transfer_lock(self, lock: TransferLock) -> bool:
+        return msgpack.decode(self._ready().run("transfer_unlock", transfer_lock.to_json(lock)), type=bool)
 
-    def sealed(self) -> TransferLock | None:
+    def transfer_lock(self) -> TransferLock | None:
         return current_lock(self._ready())
 
     def dump(self, after: str | None, limit: int) -> list[ExportedJob]:
@@ -51,12 +51,12 @@ class RedisTransfer(RedisFeature):
             if dumped or start is None:
                 return [_exported(client, *each) for each in dumped]
 
-    def load(self, seal: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
+    def load(self, lock_id: str, jobs: Sequence[ExportedJob], now: Micros | None = None) -> int:
         client = self._ready()
-        transfer_lock.check_held(current_lock(client), seal)
-        # `seal` is the id of the transfer lock. The reply is the number of new jobs, the id of a job that holds a unique key
+        transfer_lock.check_held(current_lock(client), lock_id)
+        # `lock_id` is the id of the transfer lock. The reply is the number of new jobs, the id of a job that holds a unique key
         # which a new job needs, or `None` if the store does not have that lock.
-        reply: int | str | None = _loaded(client.run("load", seal, [_encode_job(job) for job in jobs], now=now))
+        reply: int | str | None = _loaded(client.run("load", lock_id, [_encode_job(job) for job in jobs], now=now))
         if isinstance(reply, str):
             holder = records.canonical_id(reply)
             raise StoreError(
@@ -72,7 +72,7 @@ class RedisTransfer(RedisFeature):
 
 
 def current_lock(client: Client) -> TransferLock | None:
-    """`Store.sealed`."""
+    """`Store.transfer_lock`."""
     found = client.send(b"HGET", client.key("seal"), b"text")
     return transfer_lock.from_json(found.decode()) if isinstance(found, bytes) else None
 

@@ -37,8 +37,8 @@ class SqlHistory(SqlFeature):
 
         return self._database.transaction(swap)
 
-    def load_history(self, seal: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
-        self._database.under_transfer_lock(seal, lambda run: _write_history(run, delete, put))
+    def load_history(self, lock_id: str, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:
+        self._database.under_transfer_lock(lock_id, lambda run: _write_history(run, delete, put))
 
 
 def _write_history(run: Run, delete: Sequence[HistoryRange], put: Sequence[HistoryRow]) -> None:

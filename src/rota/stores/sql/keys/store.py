@@ -33,7 +33,7 @@ class SqlKeys(SqlFeature):
     def delete_key(self, key: LastingKey) -> None:
         self._database.send([("delete_key", {"task": key.task, "key": key.key, "job_id": key.job})])
 
-    def load_keys(self, seal: str, keys: Sequence[LastingKey]) -> None:
+    def load_keys(self, lock_id: str, keys: Sequence[LastingKey]) -> None:
         self._database.under_transfer_lock(
-            seal, lambda run: run("load_keys", {"entries": as_json([astuple(key) for key in keys])})
+            lock_id, lambda run: run("load_keys", {"entries": as_json([astuple(key) for key in keys])})
         )

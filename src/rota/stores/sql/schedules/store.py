@@ -88,21 +88,21 @@ class SqlSchedules(SqlFeature):
 
         return self._database.transaction(write, index_scans=True)
 
-    def load_stored_schedules(self, seal: str, schedules: Sequence[StoredSchedule]) -> None:
+    def load_stored_schedules(self, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
         def write(run: Run) -> None:
             for columns in map(_columns, schedules):
                 if not run("add_stored_schedule", columns):
                     execute(run, "update_stored_schedule", columns)
 
-        self._database.under_transfer_lock(seal, write)
+        self._database.under_transfer_lock(lock_id, write)
 
-    def load_schedules(self, seal: str, schedules: Sequence[ScheduleRow]) -> None:
+    def load_schedules(self, lock_id: str, schedules: Sequence[ScheduleRow]) -> None:
         def write(run: Run) -> None:
             for row in schedules:
                 execute(run, "delete_schedule", {"task": row.task, "name": row.name})
                 execute(run, "add_schedule", asdict(row))
 
-        self._database.under_transfer_lock(seal, write)
+        self._database.under_transfer_lock(lock_id, write)
 
 
 def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Steps[bool]:

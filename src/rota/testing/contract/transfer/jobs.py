@@ -87,19 +87,19 @@ def attempt(number: int, outcome: str = "again", failure: Failure | None = BROKE
 
 def load(store: Store, *jobs: ExportedJob) -> int:
     """Load these jobs under a transfer lock, then release the lock."""
-    store.seal(INCOMING)
+    store.acquire_transfer_lock(INCOMING)
     try:
         return store.load(INCOMING.id, jobs, now=NOW)
     finally:
-        assert store.unseal(INCOMING)
+        assert store.release_transfer_lock(INCOMING)
 
 
 def load_partitions(store: Store, *partitions: LimitState) -> int:
-    store.seal(INCOMING)
+    store.acquire_transfer_lock(INCOMING)
     try:
         return store.load_partitions(INCOMING.id, partitions)
     finally:
-        assert store.unseal(INCOMING)
+        assert store.release_transfer_lock(INCOMING)
 
 
 @needs("transfer")
@@ -202,12 +202,12 @@ class Transfers:
         assert dumped(store) == before
         assert [each.jobs for each in store.counts()] == [1]
 
-    def test_nothing_is_loaded_but_beneath_its_own_seal(self, store: Store) -> None:
+    def test_nothing_is_loaded_but_under_its_own_transfer_lock(self, store: Store) -> None:
         with pytest.raises(StoreError, match="not sealed"):
             store.load(INCOMING.id, [exported()])
         with pytest.raises(StoreError, match="not sealed"):
             store.load_partitions(INCOMING.id, [LimitState("mail", "", NOW)])
-        store.seal(OUTGOING)
+        store.acquire_transfer_lock(OUTGOING)
         with pytest.raises(StoreError, match="being moved"):
             store.load("another", [exported()])
         with pytest.raises(StoreError, match="being moved"):
@@ -215,8 +215,8 @@ class Transfers:
         assert store.load(OUTGOING.id, []) == 0
         assert dumped(store) == []
 
-    def test_a_load_lifts_the_seal_for_nobody_else(self, store: Store) -> None:
-        store.seal(INCOMING)
+    def test_a_load_lifts_the_transfer_lock_for_nobody_else(self, store: Store) -> None:
+        store.acquire_transfer_lock(INCOMING)
         store.load(INCOMING.id, [exported()], now=NOW)
         with pytest.raises(StoreError, match="being moved into"):
             queued(store)
@@ -226,7 +226,7 @@ class Transfers:
 
     def test_loads_at_once_add_each_job_once(self, store: Store) -> None:
         jobs = [exported(wanted, [attempt(1)], key=None) for wanted in (State.QUEUED, State.FAILED) for _ in range(50)]
-        store.seal(INCOMING)
+        store.acquire_transfer_lock(INCOMING)
 
         def take(clone: Store) -> int:
             added = 0

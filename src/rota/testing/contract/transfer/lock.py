@@ -72,16 +72,16 @@ def _populated(store: Store) -> tuple[str, str]:
 
 @needs("transfer")
 class TransferLocks:
-    def test_an_unsealed_store_says_so(self, store: Store) -> None:
-        assert store.sealed() is None
-        assert store.unseal(OUTGOING) is False
+    def test_an_unlocked_store_says_so(self, store: Store) -> None:
+        assert store.transfer_lock() is None
+        assert store.release_transfer_lock(OUTGOING) is False
 
     @pytest.mark.parametrize("what", CHANGES)
-    def test_beneath_a_seal_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
+    def test_under_a_transfer_lock_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
         having(store, "limits")
         id, worker = _populated(store)
         before = (dumped(store), store.counts(), store.workers(), store.pauses(), store.overrides(), store.declarations())
-        store.seal(OUTGOING)
+        store.acquire_transfer_lock(OUTGOING)
         with pytest.raises(StoreSealed) as refused:
             CHANGES[what](store, id, worker)
         assert (str(refused.value), refused.value.for_good) == (OUTGOING.words, False)
@@ -95,32 +95,32 @@ class TransferLocks:
         )
 
     @pytest.mark.parametrize("what", CHANGES)
-    def test_all_goes_on_once_a_seal_is_lifted(self, store: Store, what: str) -> None:
+    def test_all_goes_on_once_a_transfer_lock_is_lifted(self, store: Store, what: str) -> None:
         having(store, "limits")
         id, worker = _populated(store)
-        store.seal(OUTGOING)
-        assert store.unseal(OUTGOING) is True
-        assert store.sealed() is None
+        store.acquire_transfer_lock(OUTGOING)
+        assert store.release_transfer_lock(OUTGOING) is True
+        assert store.transfer_lock() is None
         CHANGES[what](store, id, worker)
 
-    def test_a_seal_is_read_as_it_was_put_on_and_warned_of(self, store: Store) -> None:
+    def test_a_transfer_lock_is_read_as_it_was_put_on_and_warned_of(self, store: Store) -> None:
         lock = replace(OUTGOING, source="sqlite:///it's.db", target='postgresql://h/"d" %s $1 :x \\')
-        store.seal(lock)
-        assert store.sealed() == lock
+        store.acquire_transfer_lock(lock)
+        assert store.transfer_lock() == lock
         assert lock.words in store.vitals().warnings
         assert "it's" not in lock.words
         with pytest.raises(StoreSealed) as refused:
             queued(store)
         assert lock.target in str(refused.value)
 
-    def test_a_twin_and_a_line_are_sealed_too(self, store: Store) -> None:
+    def test_a_twin_and_a_line_are_locked_too(self, store: Store) -> None:
         clone = store.twin()
         worker = join(clone)
         queued(clone)
         try:
             with open_channel(clone) as channel:
-                store.seal(OUTGOING)
-                assert clone.sealed() == OUTGOING
+                store.acquire_transfer_lock(OUTGOING)
+                assert clone.transfer_lock() == OUTGOING
                 with pytest.raises(StoreSealed, match="being moved"):
                     queued(clone)
                 with pytest.raises(StoreSealed, match="being moved"):
@@ -129,80 +129,80 @@ class TransferLocks:
         finally:
             clone.close()
 
-    def test_the_same_move_changes_its_seal_and_another_does_not(self, store: Store) -> None:
-        store.seal(OUTGOING)
+    def test_the_same_move_changes_its_transfer_lock_and_another_does_not(self, store: Store) -> None:
+        store.acquire_transfer_lock(OUTGOING)
         done = replace(OUTGOING, done=True)
-        store.seal(done)
-        assert store.sealed() == done
+        store.acquire_transfer_lock(done)
+        assert store.transfer_lock() == done
         with pytest.raises(StoreSealed, match="were moved to postgresql://here/shop") as refused:
             queued(store)
         assert refused.value.for_good
         with pytest.raises(StoreError, match="were moved to"):
-            store.seal(replace(OUTGOING, id="another"))
-        assert store.unseal(replace(OUTGOING, id="another")) is False
-        assert store.sealed() == done
+            store.acquire_transfer_lock(replace(OUTGOING, id="another"))
+        assert store.release_transfer_lock(replace(OUTGOING, id="another")) is False
+        assert store.transfer_lock() == done
 
-    def test_what_is_done_seals_no_store_whose_move_was_given_up(self, store: Store) -> None:
+    def test_what_is_done_locks_no_store_whose_move_was_given_up(self, store: Store) -> None:
         done = replace(OUTGOING, done=True)
-        store.seal(OUTGOING)
-        store.unseal(OUTGOING)
+        store.acquire_transfer_lock(OUTGOING)
+        store.release_transfer_lock(OUTGOING)
         with pytest.raises(StoreError, match="was given up meanwhile"):
-            store.seal(done)
-        assert store.sealed() is None
+            store.acquire_transfer_lock(done)
+        assert store.transfer_lock() is None
         queued(store)
-        store.seal(OUTGOING)
-        store.seal(done)
-        store.seal(done)
-        assert store.sealed() == done
+        store.acquire_transfer_lock(OUTGOING)
+        store.acquire_transfer_lock(done)
+        store.acquire_transfer_lock(done)
+        assert store.transfer_lock() == done
 
     def test_a_run_that_takes_over_alone_may_end_the_move(self, store: Store) -> None:
         first, second = replace(OUTGOING, run="0001 a"), replace(OUTGOING, run="0002 b")
         with pytest.raises(StoreError, match="was given up meanwhile"):
-            store.seal(second)  # there is nothing to take over
-        store.seal(first)
-        store.seal(second)
+            store.acquire_transfer_lock(second)  # there is nothing to take over
+        store.acquire_transfer_lock(first)
+        store.acquire_transfer_lock(second)
         for late in (first, replace(first, done=True), replace(OUTGOING, run="0002 a")):
             with pytest.raises(StoreError, match="another `rota move` goes on"):
-                store.seal(late)
-        assert store.unseal(first) is False
-        assert store.sealed() == second
+                store.acquire_transfer_lock(late)
+        assert store.release_transfer_lock(first) is False
+        assert store.transfer_lock() == second
         done = replace(second, done=True)
-        store.seal(done)
+        store.acquire_transfer_lock(done)
         with pytest.raises(StoreError, match="has ended this move meanwhile"):
-            store.seal(replace(OUTGOING, run="0003 c"))
-        assert store.unseal(second) is False
-        assert store.sealed() == done
-        assert store.unseal(done) is True
+            store.acquire_transfer_lock(replace(OUTGOING, run="0003 c"))
+        assert store.release_transfer_lock(second) is False
+        assert store.transfer_lock() == done
+        assert store.release_transfer_lock(done) is True
         queued(store)
 
-    def test_a_target_is_taken_over_sealed_or_not(self, store: Store) -> None:
-        store.seal(replace(INCOMING, run="0002 b"))
-        store.seal(replace(INCOMING, run="0003 c"))
+    def test_a_target_is_taken_over_locked_or_not(self, store: Store) -> None:
+        store.acquire_transfer_lock(replace(INCOMING, run="0002 b"))
+        store.acquire_transfer_lock(replace(INCOMING, run="0003 c"))
         with pytest.raises(StoreError, match="another `rota move` goes on"):
-            store.seal(replace(INCOMING, run="0002 b"))
-        assert store.unseal(replace(INCOMING, run="0002 b")) is False
-        assert store.unseal(replace(INCOMING, run="0003 c")) is True
+            store.acquire_transfer_lock(replace(INCOMING, run="0002 b"))
+        assert store.release_transfer_lock(replace(INCOMING, run="0002 b")) is False
+        assert store.release_transfer_lock(replace(INCOMING, run="0003 c")) is True
 
     def test_of_an_end_and_a_giving_up_at_once_one_stands(self, store: Store) -> None:
         done = replace(OUTGOING, done=True)
 
         def end(clone: Store) -> bool:
             with suppress(StoreError):
-                clone.seal(done)
+                clone.acquire_transfer_lock(done)
                 return True
             return False
 
         def give_up(clone: Store) -> bool:
-            return clone.unseal(OUTGOING)
+            return clone.release_transfer_lock(OUTGOING)
 
         for _ in range(5):
-            store.seal(OUTGOING)
+            store.acquire_transfer_lock(OUTGOING)
             ended, given_up = concurrently(store, [end, give_up])
             assert ended is not given_up
-            assert store.sealed() == (done if ended else None)
-            store.unseal(done)
+            assert store.transfer_lock() == (done if ended else None)
+            store.release_transfer_lock(done)
 
-    def test_a_sealed_store_keeps_all_that_was_let_in_before(self, store: Store) -> None:
+    def test_a_locked_store_keeps_all_that_was_let_in_before(self, store: Store) -> None:
         locked = Event()
 
         def enqueue(clone: Store) -> list[str]:
@@ -217,7 +217,7 @@ class TransferLocks:
         def lock(clone: Store) -> list[str]:
             while len(clone.find(Filter(), 20)) < 20:
                 pass
-            clone.seal(OUTGOING)
+            clone.acquire_transfer_lock(OUTGOING)
             locked.set()
             return [each.job.id for each in dumped(clone)]
 
