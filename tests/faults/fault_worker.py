@@ -25,10 +25,10 @@ class Signalling:
         self._calls = iter(range(1, 1_000_000))
         self._lock = threading.Lock()
 
-    def twin(self) -> Signalling:
-        twin = Signalling(self._store.twin(), self._at, self._after)
-        twin._calls, twin._lock = self._calls, self._lock
-        return twin
+    def clone(self) -> Signalling:
+        clone = Signalling(self._store.clone(), self._at, self._after)
+        clone._calls, clone._lock = self._calls, self._lock
+        return clone
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._store, name)

@@ -9,8 +9,8 @@ class CustomStore(Store):
     def __init__(self, store):
         self._store, self.url = store, store.url
 
-    def twin(self):
-        return CustomStore(self._store.twin())
+    def clone(self):
+        return CustomStore(self._store.clone())
 
 
 for name in CustomStore.__abstractmethods__:

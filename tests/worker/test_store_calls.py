@@ -21,7 +21,7 @@ from support.workers import working
 
 pytestmark = pytest.mark.slow
 
-ONCE = ["declare", "join", "twin", "line", "rest", "reconcile", "leave", "beat"]
+ONCE = ["declare", "join", "clone", "line", "rest", "reconcile", "leave", "beat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]
 CASES = [
@@ -32,9 +32,9 @@ CASES = [
     for error in (StoreUnavailable, RuntimeError)
     for operation in OPERATIONS
     # What keeps a worker from starting for another reason than the store's absence ends it.
-    if not (operation in ("declare", "join", "twin") and error is RuntimeError)
+    if not (operation in ("declare", "join", "clone") and error is RuntimeError)
     # Nobody would be left to close what was made.
-    if not (operation in ("line", "twin") and after)
+    if not (operation in ("line", "clone") and after)
 ]
 """A kind of store, an operation, the error that it meets, and whether only when it was done."""
 
@@ -46,8 +46,8 @@ class Faulty:
         self._store = store
         self._plan = plan
 
-    def twin(self) -> Faulty:
-        return Faulty(self._plan.call("twin", self._store.twin)(), self._plan)
+    def clone(self) -> Faulty:
+        return Faulty(self._plan.call("clone", self._store.clone)(), self._plan)
 
     def line(self) -> Faulty:
         return Faulty(self._plan.call("line", self._store.line)(), self._plan)  # type: ignore[arg-type]
@@ -128,8 +128,8 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
         return number
 
     class Picky(Faulty):
-        def twin(self) -> Picky:
-            return Picky(self._store.twin(), self._plan)
+        def clone(self) -> Picky:
+            return Picky(self._store.clone(), self._plan)
 
         def line(self) -> Picky:
             return Picky(self._store.line(), self._plan)  # type: ignore[arg-type]
@@ -170,8 +170,8 @@ class Away(Faulty):
         self._gone = gone
         self._refused = refused
 
-    def twin(self) -> Away:
-        return Away(self._store.twin(), self._gone, self._refused)
+    def clone(self) -> Away:
+        return Away(self._store.clone(), self._gone, self._refused)
 
     def line(self) -> Away:
         self._refuse_if_gone()

@@ -47,7 +47,7 @@ def keeping_lease(worker: Worker) -> Iterator[None]:
     original = import_module("gevent.monkey").get_original
     running = original("_thread", "allocate_lock")()
     with worker.app._lazy_store.borrow() as shared:
-        store = shared.twin()
+        store = shared.clone()
     store.close()  # drop the idle connections that it took over: under gevent, each works only in its own thread
 
     def serve() -> None:

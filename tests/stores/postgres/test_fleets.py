@@ -38,7 +38,7 @@ class Fleet:
         self.url = url
         self.store = stack.enter_context(closing(open_store(url, **options)))
         assert isinstance(self.store, PostgresStore)
-        self.workers = [stack.enter_context(closing(self.store.twin())) for _ in range(SIZE)]
+        self.workers = [stack.enter_context(closing(self.store.clone())) for _ in range(SIZE)]
         queries = self.store._database._queries
         self._names: dict[str, int | str] = {queries.channel: "all"}
         for number, worker in enumerate(self.workers):

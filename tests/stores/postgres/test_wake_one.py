@@ -43,7 +43,7 @@ def idle(store: Store) -> Iterator[Idle]:
     with ExitStack() as stack:
 
         def add(own_channel: bool = True, **fields: Any) -> WorkerChannel:
-            clone = stack.enter_context(closing(store.twin()))
+            clone = stack.enter_context(closing(store.clone()))
             channel = stack.enter_context(closing(clone.line()))
             row = worker_row(lease=3600 * SECOND, **fields)
             clone.join(row)

@@ -118,15 +118,15 @@ def test_an_unfinished_job_is_not_missed_while_it_changes_its_state(store: Store
     id, worker = queued(store), join(store)
     moves = 300
 
-    def move(twin: Store) -> list[bool]:
+    def move(clone: Store) -> list[bool]:
         for _ in range(moves):
-            [claimed] = claim(twin, worker)
-            assert finish(twin, worker, claimed, OUTCOMES["snoozed"])
-            twin.promote(10, now=NOW + SECOND)
+            [claimed] = claim(clone, worker)
+            assert finish(clone, worker, claimed, OUTCOMES["snoozed"])
+            clone.promote(10, now=NOW + SECOND)
         return []
 
-    def look(twin: Store) -> list[bool]:
-        return [ids(twin.find(Filter(UNFINISHED, "default"), 1)) == [id] for _ in range(moves)]
+    def look(clone: Store) -> list[bool]:
+        return [ids(clone.find(Filter(UNFINISHED, "default"), 1)) == [id] for _ in range(moves)]
 
     _, seen = concurrently(store, [move, look])
     assert len(seen) == moves

@@ -246,11 +246,11 @@ def test_a_forked_child_opens_anew(url: str) -> None:
 
 def test_a_copy_of_a_store_works_after_the_original_is_closed(url: str) -> None:
     store = open_store(url)
-    twin = store.twin()
-    twin.open()
+    clone = store.clone()
+    clone.open()
     store.close()
-    twin.insert([job()])
-    twin.close()
+    clone.insert([job()])
+    clone.close()
     assert not [fd for fd in Path("/proc/self/fd").iterdir() if os.path.realpath(fd).startswith(url.removeprefix("sqlite:///"))]
 
 

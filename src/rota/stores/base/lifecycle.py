@@ -31,7 +31,7 @@ class Lifecycle(Capable, Protocol):
         return
 
     @abstractmethod
-    def twin(self) -> Self:
+    def clone(self) -> Self:
         """Return a clone of the store with its own connections, for a thread that must not wait for other threads."""
 
     @abstractmethod

@@ -37,8 +37,8 @@ class Lifetime:
         store.close()
         assert state(store, queued(store)) == "queued"
 
-    def test_a_twin_sees_the_same_jobs(self, store: Store) -> None:
-        clone = store.twin()
+    def test_a_clone_sees_the_same_jobs(self, store: Store) -> None:
+        clone = store.clone()
         try:
             id = queued(store)
             worker = join(clone)
@@ -47,16 +47,16 @@ class Lifetime:
         finally:
             clone.close()
 
-    def test_closing_a_twin_leaves_the_store_open(self, store: Store) -> None:
+    def test_closing_a_clone_leaves_the_store_open(self, store: Store) -> None:
         id = queued(store)
-        clone = store.twin()
+        clone = store.clone()
         assert state(clone, id) == "queued"
         clone.close()
         assert state(store, id) == "queued"
 
     def test_a_store_tells_where_it_is(self, store: Store) -> None:
         assert "://" in store.url
-        clone = store.twin()
+        clone = store.clone()
         assert clone.url == store.url
         clone.close()
 

@@ -278,7 +278,7 @@ def concurrently(store: Store, actions: Sequence[Callable[[Store], T]]) -> list[
     barrier = Barrier(len(actions))
 
     def begin(action: Callable[[Store], T]) -> T:
-        clone = store.twin()
+        clone = store.clone()
         try:
             clone.open()
             barrier.wait(30)

@@ -94,6 +94,6 @@ def some_of_it(store: Store, steps: int, now: int = NOW) -> list[RepairProgress]
         return list(islice(all_steps, steps))
 
 
-def twin_of(server: RedisServer) -> Store:
+def clone_of(server: RedisServer) -> Store:
     """The store as another process has it."""
     return open_store(server.url())

@@ -12,7 +12,7 @@ from rota.model import Filter, RepairPhase, RepairProgress
 from rota.stores.base import Store
 from rota.stores.redis import repair
 from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued
-from stores.redis.repair.damage import DAY, all_of_it, job_key, mend, mixed, numbers, told, twin_of
+from stores.redis.repair.damage import DAY, all_of_it, clone_of, job_key, mend, mixed, numbers, told
 from support.redis_servers import RedisServer
 
 pytestmark = pytest.mark.slow
@@ -48,7 +48,7 @@ def test_each_step_reports_how_far_it_is(store: Store, keys: Redis, small_steps:
 def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
-    with closing(store.mend(NOW)) as steps, closing(twin_of(server)) as other:
+    with closing(store.mend(NOW)) as steps, closing(clone_of(server)) as other:
         next(steps)
         for at_it in (other, store):  # within a process as well
             assert all_of_it(at_it, NOW + SECOND) == [RepairProgress(by_another=True)]

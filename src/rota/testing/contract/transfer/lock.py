@@ -113,8 +113,8 @@ class TransferLocks:
             queued(store)
         assert lock.target in str(refused.value)
 
-    def test_a_twin_and_a_line_are_locked_too(self, store: Store) -> None:
-        clone = store.twin()
+    def test_a_clone_and_a_channel_are_locked_too(self, store: Store) -> None:
+        clone = store.clone()
         worker = join(clone)
         queued(clone)
         try:
