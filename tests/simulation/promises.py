@@ -172,7 +172,7 @@ class Promises:
             self._renewed[args[0].id] = now
         elif name == "leave":
             self._lapsed.add(args[0])
-        elif name == "beat" and result.alive:
+        elif name == "heartbeat" and result.alive:
             if now - self._renewed[args[0]] >= self._lease:
                 self._lapsed.add(args[0])
             self._renewed[args[0]] = now

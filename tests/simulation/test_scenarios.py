@@ -135,14 +135,14 @@ def test_a_job_that_was_rescued_before_the_record_of_its_start_runs_once() -> No
     World("once", 0).check(scenario)
 
 
-@pytest.mark.parametrize("renewal", ["join", "rejoin", "beat"])
+@pytest.mark.parametrize("renewal", ["join", "rejoin", "heartbeat"])
 def test_a_lease_counts_from_the_request_and_not_from_its_reply(renewal: str) -> None:
     def scenario(world: World) -> None:
         def script(call: str, message: str) -> float | None:
             if (call, message) == (renewal.removeprefix("re"), "replies"):
                 renewals.append(world.kernel.now)
                 return LEASE / 2
-            return None if call == "beat" and renewals else 0.0
+            return None if call == "heartbeat" and renewals else 0.0
 
         renewals: list[float] = []
         link = world.start_worker(1)

@@ -81,7 +81,7 @@ def test_a_worker_that_froze_right_after_a_heartbeat_does_not_consider_its_lease
     app: Rota, execution_log: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is to look for lost workers next, and its own lease has run out meanwhile."""
-    beat, stood_still = SqlStore.beat, threading.Event()
+    heartbeat, stood_still = SqlStore.heartbeat, threading.Event()
 
     @app.task(name="long")
     def long() -> None:
@@ -89,14 +89,14 @@ def test_a_worker_that_froze_right_after_a_heartbeat_does_not_consider_its_lease
             go.wait(PATIENCE)
 
     def stand_still(store: SqlStore, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
-        answer = beat(store, worker, running, now)
+        answer = heartbeat(store, worker, running, now)
         if running and not stood_still.is_set():
             time.sleep(2 * SHORT)
             alone.expire_worker("another")  # which has it look in this very round
             stood_still.set()
         return answer
 
-    monkeypatch.setattr(SqlStore, "beat", stand_still)
+    monkeypatch.setattr(SqlStore, "heartbeat", stand_still)
     with working(app, lease=SHORT) as alone:
         job = app.send("long")
         assert stood_still.wait(PATIENCE)

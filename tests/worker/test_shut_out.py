@@ -69,7 +69,7 @@ def test_it_keeps_its_lease_until_it_leaves(store) -> None:
     [row] = store.workers()
     shut_out(store)
     with pytest.raises(SchemaMismatch):
-        store.beat(worker, [], row.lease_until - 1)
+        store.heartbeat(worker, [], row.lease_until - 1)
     assert store.lost(10, row.lease_until).lost == []
     store.leave(worker, row.lease_until)
     assert (state(store, id), store.workers()) == (State.QUEUED, [])

@@ -21,7 +21,7 @@ from support.workers import working
 
 pytestmark = pytest.mark.slow
 
-ONCE = ["declare", "join", "clone", "line", "rest", "reconcile", "leave", "beat"]
+ONCE = ["declare", "join", "clone", "line", "rest", "reconcile", "leave", "heartbeat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]
 CASES = [

@@ -72,5 +72,5 @@ def _is_late(worker: Worker) -> bool:
 def _renew(worker: Worker, store: Store) -> None:
     registration, before = worker._registration, monotonic()
     id = registration.id
-    if store.beat(id, [], worker.app.now()).alive and registration.owns(id):
+    if store.heartbeat(id, [], worker.app.now()).alive and registration.owns(id):
         registration.renewed_at = before

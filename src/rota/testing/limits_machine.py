@@ -101,7 +101,7 @@ class LimitsMachine(RuleBasedStateMachine):
         """Advance the clock while all workers send heartbeats."""
         self.now += duration
         for worker in self.workers:
-            self.store.beat(
+            self.store.heartbeat(
                 worker, [Report(id, each.claim) for id, (by, each, _) in self.running.items() if by == worker], now=self.now
             )
         self.store.promote(ALL, now=self.now)
@@ -206,7 +206,7 @@ class LimitsMachine(RuleBasedStateMachine):
         dead = self.workers.pop(0)
         self.now += LEASE
         for worker in self.workers:
-            self.store.beat(worker, [], now=self.now)
+            self.store.heartbeat(worker, [], now=self.now)
         while self.store.lost(2, now=self.now).next_in == 0:
             pass
         self._ended([id for id, (by, _, _) in self.running.items() if by == dead])

@@ -140,12 +140,12 @@ class StoreMachine(RuleBasedStateMachine):
 
     @precondition(lambda self: self.workers)
     @rule(which=st.integers(0, 5))
-    def beat(self, which: int) -> None:
+    def heartbeat(self, which: int) -> None:
         """A worker sends a heartbeat that reports every job it has ever claimed."""
         (worker,) = _picked(self.workers, [which])
         latest = {id: claim for by, id, claim in self.claims if by == worker}
-        heartbeat = self.store.beat(worker, [Report(id, claim) for id, claim in latest.items()], now=self.now)
-        assert heartbeat.alive == self.model.beat(worker, LEASE, self.now)
+        heartbeat = self.store.heartbeat(worker, [Report(id, claim) for id, claim in latest.items()], now=self.now)
+        assert heartbeat.alive == self.model.heartbeat(worker, LEASE, self.now)
         if heartbeat.alive:
             held = {job.id: job for job in self.model.claimed_by(worker)}
             kept = {id for id, claim in latest.items() if id in held and held[id].claim == claim}
@@ -232,8 +232,8 @@ class StoreMachine(RuleBasedStateMachine):
         self.now += LEASE
         dead = _picked(self.workers, [which])
         for worker in self.model.leases.keys() - set(dead):
-            self.store.beat(worker, [], now=self.now)
-            self.model.beat(worker, LEASE, self.now)
+            self.store.heartbeat(worker, [], now=self.now)
+            self.model.heartbeat(worker, LEASE, self.now)
         self.rescue(limit)
 
     @rule(limit=batch_sizes)

@@ -110,7 +110,7 @@ class StoreModel:
     def join(self, worker: str, lease: Micros, now: Micros) -> None:
         self.leases[worker] = now + lease
 
-    def beat(self, worker: str, lease: Micros, now: Micros) -> bool:
+    def heartbeat(self, worker: str, lease: Micros, now: Micros) -> bool:
         if worker not in self.leases:
             return False
         self.leases[worker] = now + lease

@@ -26,7 +26,7 @@ class FaultReport:
         self._row: str | None = None
 
     def renew(self, fault: Fault, error: str) -> None:
-        if self._row is None or not self._store.beat(self._row, [], self._now()).alive:
+        if self._row is None or not self._store.heartbeat(self._row, [], self._now()).alive:
             row = replace(self._registration.new_row(), queues=[], tasks=[], concurrency=0, lease=_LEASE)
             row = replace(row, fault=fault.value, trouble=f"{_SUMMARIES[fault]}: {error}")
             self._store.join(row, self._now())

@@ -80,7 +80,7 @@ def test_a_job_that_reports_progress_is_not_long_running(clocked: Rota, clock: C
     worker, claim = claimed(clocked, WEEK)
     clock.forward(7_200)
     for progress in ('{"done":1}', f'{{"done":2,"at":{clocked.now()}}}'):
-        clocked.store.beat(worker, [Report(job.id, claim.claim, progress)], clocked.now())
+        clocked.store.heartbeat(worker, [Report(job.id, claim.claim, progress)], clocked.now())
         assert found(clocked) == []
     clock.forward(3_600)
     assert found(clocked) == [("long-running", job.id)]

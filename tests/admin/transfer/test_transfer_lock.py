@@ -229,7 +229,7 @@ def test_a_worker_that_was_frozen_cannot_finish_its_job_in_the_old_store(urls: t
         [running] = store.find(Filter((State.RUNNING,)), 10)
         assert running.worker is not None
         with pytest.raises(StoreError, match="were moved to"):
-            store.beat(running.worker, [])
+            store.heartbeat(running.worker, [])
         with pytest.raises(StoreError, match="were moved to"):
             store.leave(running.worker)
 

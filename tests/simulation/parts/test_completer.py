@@ -81,7 +81,7 @@ def test_only_new_progress_of_a_job_that_did_not_succeed_costs_a_request(parts):
         worker.completer.add((attempt, outcome))
     for _ in range(2):
         worker.completer.write_progress(worker.id)
-    assert [[report.id for report in args[1]] for args in worker.called("beat")] == [[failed.job.id]]
+    assert [[report.id for report in args[1]] for args in worker.called("heartbeat")] == [[failed.job.id]]
 
 
 def test_a_job_that_ran_at_most_once_is_never_written_as_released(parts):

@@ -73,7 +73,7 @@ def test_a_job_of_an_earlier_lease_is_stopped_and_not_reported(parts):
     [old] = worker.hold()
     worker.rejoin()
     beat(worker)
-    assert (old.stop, worker.called("beat")[0][1]) == (LOST, [])
+    assert (old.stop, worker.called("heartbeat")[0][1]) == (LOST, [])
 
 
 def test_of_two_attempts_of_a_job_only_the_later_goes_on(parts):
@@ -82,7 +82,7 @@ def test_of_two_attempts_of_a_job_only_the_later_goes_on(parts):
     worker.take_away(earlier)
     later = claim_again(worker)
     beat(worker)
-    assert (earlier.stop, later.stop, [report.claim for report in worker.called("beat")[0][1]]) == (LOST, None, [2])
+    assert (earlier.stop, later.stop, [report.claim for report in worker.called("heartbeat")[0][1]]) == (LOST, None, [2])
 
 
 def test_a_reply_stops_no_job_that_has_ended_or_was_claimed_since_its_request(parts):
@@ -94,7 +94,7 @@ def test_a_reply_stops_no_job_that_has_ended_or_was_claimed_since_its_request(pa
         worker.slots.end(attempts[0], Released("snoozed"))
         attempts.append(claim_again(worker))
 
-    once(worker, ("beat", "replies"), meanwhile)
+    once(worker, ("heartbeat", "replies"), meanwhile)
     beat(worker)
     assert [each.stop for each in attempts] == [None, None]
 
@@ -109,7 +109,7 @@ def test_lost_jobs_are_stopped_before_the_lease_counts_as_renewed(parts):
     assert (owned, worker.registration.owns(worker.id)) == ([False], True)
 
 
-@pytest.mark.parametrize("renewal", ["beat", "join"], ids=["heartbeat", "rejoin"])
+@pytest.mark.parametrize("renewal", ["heartbeat", "join"], ids=["heartbeat", "rejoin"])
 def test_a_lease_counts_from_the_request_and_not_from_its_late_reply(parts, renewal):
     worker, late_replies = parts(), []
     worker.sleep(1)
@@ -120,7 +120,7 @@ def test_a_lease_counts_from_the_request_and_not_from_its_late_reply(parts, rene
         if (call, message) == (renewal, "replies"):
             late_replies.append(call)
             return LEASE / 2
-        return None if call == "beat" and late_replies else 0.0
+        return None if call == "heartbeat" and late_replies else 0.0
 
     worker.link.inject(script)
     beat(worker, LEASE - 0.1)
@@ -152,15 +152,15 @@ def test_progress_is_sent_once_and_a_newer_one_is_kept(parts):
     worker = parts()
     [attempt] = worker.hold()
     attempt.report_progress("1")
-    once(worker, ("beat", "replies"), lambda: attempt.report_progress("2"))
+    once(worker, ("heartbeat", "replies"), lambda: attempt.report_progress("2"))
     beat(worker, 2.5)
-    assert [args[1][0].progress for args in worker.called("beat")] == ["1", "2", None]
+    assert [args[1][0].progress for args in worker.called("heartbeat")] == ["1", "2", None]
 
 
 def test_an_idle_worker_renews_its_lease_three_times_before_it_would_expire(parts):
     worker = parts()
     beat(worker, LEASE - 0.1)
-    assert len(worker.called("beat")) == 3
+    assert len(worker.called("heartbeat")) == 3
 
 
 def test_the_job_of_an_exited_process_is_rescued_before_its_lease_expires(parts):
@@ -212,7 +212,7 @@ def test_under_a_long_lease_only_an_idle_worker_waits_more_than_a_second(parts, 
         worker.store.leave(worker.id)
         worker.registration.needs_rejoin = True
     worker.sleep(2)
-    assert len(worker.called("beat")) == 1 + beats
+    assert len(worker.called("heartbeat")) == 1 + beats
 
 
 def test_the_jobs_of_other_versions_are_checked_against_the_limits(parts):

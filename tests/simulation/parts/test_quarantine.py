@@ -39,7 +39,7 @@ def serve(worker):
 
 def heartbeat(worker):
     while True:
-        worker.store.beat(worker.id, [], None)
+        worker.store.heartbeat(worker.id, [], None)
         worker.registration.renewed_at = monotonic()
         worker.sleep(0.5)
 

@@ -313,7 +313,7 @@ def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
     rig.store.line().close()
     rig.store.rest(rig.worker, True)
     rig.other.execute("do $$ begin for n in 1..1000 loop update rota_workers set lease_until = n; end loop; end $$")
-    rig.store.beat(rig.worker, [])
+    rig.store.heartbeat(rig.worker, [])
     assert max(rig.buffers(query, "generic", tables=["rota_workers"]) for query in ("insert_one", "insert", "notify")) < 20
     caller = rig.connect()
     caller.execute("select rota_enqueue('t')")

@@ -288,7 +288,7 @@ def test_a_rescue_spares_a_worker_whose_heartbeat_is_being_written(store, rival)
 def test_a_rescue_and_a_heartbeat_skip_a_job_that_is_being_finished(store, rival):
     claimed = running(store, worker := join(store))
     rival.run("delete from rota_jobs")
-    assert rival.does_not_delay(store.beat, worker, [Report(claimed.id, 1, "[1,2]")], NOW).alive
+    assert rival.does_not_delay(store.heartbeat, worker, [Report(claimed.id, 1, "[1,2]")], NOW).alive
     assert rival.does_not_delay(store.lost, 9, NOW + LEASE).lost == []
 
 

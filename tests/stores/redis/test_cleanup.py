@@ -79,7 +79,7 @@ def test_when_the_last_job_is_gone_no_key_is_left_of_any(
             {"priority": -5, "key": "", "key_waiting": True},
         ):
             job = running(store, worker, **options)
-            store.beat(worker, [Report(job.id, job.claim, long)], now=NOW)
+            store.heartbeat(worker, [Report(job.id, job.claim, long)], now=NOW)
             finish(store, worker, job, OUTCOMES[outcome])
             if outcome == "released":
                 change(store, Transition.RETRY, job.id)

@@ -191,7 +191,7 @@ def test_a_worker_with_an_expired_lease_is_handed_no_job(store: Store) -> None:
 def test_a_worker_with_a_stale_offer_is_handed_nothing(store: Store, redis_server: RedisServer) -> None:
     worker = sleeper(store)
     store.expire(worker)
-    store.beat(worker, [])
+    store.heartbeat(worker, [])
     with open_channel(store) as line:
         assert not offer(line, worker)
         with redis_server.client() as client:

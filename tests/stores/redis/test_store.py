@@ -62,7 +62,7 @@ def test_a_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis, outcome
     store.declare([TaskRow("tests.task", "default", 0, 5)])
     worker = join(store)
     job = running(store, worker, **options)
-    store.beat(worker, [Report(job.id, job.claim, json.dumps({"note": "y" * 5_000}))], now=NOW)
+    store.heartbeat(worker, [Report(job.id, job.claim, json.dumps({"note": "y" * 5_000}))], now=NOW)
     finish(store, worker, job, OUTCOMES["again"])
     store.promote(10, now=NOW + LEASE)
     [again] = claim(store, worker, now=NOW + LEASE)
@@ -143,7 +143,7 @@ def test_a_store_that_was_emptied_is_one_without_jobs(store: Store, keys: Redis)
     worker = join(store)
     job = running(store, worker)
     keys.flushall()
-    assert not store.beat(worker, [Report(job.id, job.claim)], now=NOW).alive
+    assert not store.heartbeat(worker, [Report(job.id, job.claim)], now=NOW).alive
     assert not finish(store, worker, job, OUTCOMES["succeeded"])
     assert state(store, queued(store)) is State.QUEUED
 
@@ -160,7 +160,7 @@ def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: Redi
                 refused()
         assert other.there()
     with pytest.raises(SchemaMismatch, match="install a newer Rota"):
-        store.beat(worker, [], now=NOW)
+        store.heartbeat(worker, [], now=NOW)
 
 
 def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, keys: Redis) -> None:
@@ -189,7 +189,7 @@ def test_long_texts_come_back_whatever_becomes_of_their_job(store: Store) -> Non
     id = queued(store, args=long["args"], context=long["context"])
     [first] = claim(store, worker)
     assert (first.args, first.context) == (long["args"], long["context"])
-    store.beat(worker, [Report(id, 1, long["progress"])], now=NOW)
+    store.heartbeat(worker, [Report(id, 1, long["progress"])], now=NOW)
     finish(store, worker, first, OUTCOMES["released"])
     [second] = claim(store, worker)
     assert (second.args, second.context, row(store, id).progress) == (long["args"], long["context"], long["progress"])

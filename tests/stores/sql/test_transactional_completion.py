@@ -176,7 +176,7 @@ def test_nothing_that_a_worker_does_waits_for_the_transaction(postgres: tuple[St
         NONE, NONE, frozenset({job.id})
     )
     reports = [Report(job.id, 1, "[1,2]"), Report(beside.id, 1, "[1,2]")]
-    assert store.beat(worker, reports, now=NOW).lost == NONE
+    assert store.heartbeat(worker, reports, now=NOW).lost == NONE
     assert (row(store, job.id).progress, row(store, beside.id).progress) == (None, "[1,2]")
     store.reconcile(worker, [job.id, beside.id], now=NOW)
     assert [lost.id for lost in store.lost(10, now=NOW + LEASE).lost] == [beside.id]

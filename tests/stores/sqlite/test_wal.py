@@ -76,7 +76,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),
     "latest": lambda store, id: store.latest(State.FAILED, 1),
-    "beat": lambda store, id: store.beat("w", [Report(id, 1, "{}")]),
+    "heartbeat": lambda store, id: store.heartbeat("w", [Report(id, 1, "{}")]),
     "rest": lambda store, id: store.rest("w", True),
     "reconcile": lambda store, id: store.reconcile("w", []),
     "declare": lambda store, id: store.declare([TaskRow("t", "q", 0, 5)]),

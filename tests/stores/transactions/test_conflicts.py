@@ -278,7 +278,7 @@ def test_progress_followers_signals_and_streams_cause_no_conflict(postgres_shop:
 
     def disturb() -> None:
         row = job.refresh().row
-        app.store.beat(row.worker, [Report(row.id, row.claim, "{}")])
+        app.store.heartbeat(row.worker, [Report(row.id, row.claim, "{}")])
         followers.append(follow.using(after=job).enqueue())
         job.signal("approval", 7)
         job.post("notes", 8)

@@ -143,5 +143,5 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
 
 
 def _hangs(app, now):
-    app.store.beat(app.workers()[0].id, [], now)  # the worker must be alive at that time
+    app.store.heartbeat(app.workers()[0].id, [], now)  # the worker must be alive at that time
     return find_hangs(app.store, unfinished_counts(app.store, now), app.tasks, now)[0]

@@ -51,7 +51,7 @@ class Extremes:
     def test_a_failure_keeps_any_text(self, store: Store, text: str) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        store.beat(worker, [Report(claimed.id, 1, json.dumps(text))], now=NOW)
+        store.heartbeat(worker, [Report(claimed.id, 1, json.dumps(text))], now=NOW)
         assert row(store, claimed.id).progress == json.dumps(text)
         finish(store, worker, claimed, Failed(Failure(text, text, text)))
         assert [each.failure for each in store.attempts(claimed.id)] == [Failure(text, text, text)]
@@ -84,7 +84,7 @@ class Extremes:
         worker = join(store)
         claimed = running(store, worker, args=args)
         assert claimed.args == args
-        store.beat(worker, [Report(claimed.id, 1, args)], now=NOW)
+        store.heartbeat(worker, [Report(claimed.id, 1, args)], now=NOW)
         assert row(store, claimed.id).progress == args
         finish(store, worker, claimed, Succeeded(args))
         assert (row(store, claimed.id).args, row(store, claimed.id).result) == (args, args)
@@ -127,7 +127,7 @@ class Extremes:
         put(store, *jobs)
         claims = claim(store, worker, limit=many)
         assert len(claims) == many
-        assert store.beat(worker, [Report(each.id, 1, "1") for each in claims], now=NOW).lost == frozenset()
+        assert store.heartbeat(worker, [Report(each.id, 1, "1") for each in claims], now=NOW).lost == frozenset()
         result = store.finish(worker, [Completion(each.id, 1, Failed(Failure("E", "m"))) for each in claims], now=NOW)
         assert len(result.counted) == many
         assert len(store.get([job.id for job in jobs])) == many

@@ -31,9 +31,9 @@ EXPIRY = NOW + LEASE
 
 
 class Leases:
-    def test_a_beat_renews_the_lease_by_the_workers_own_length(self, store: Store) -> None:
+    def test_a_heartbeat_renews_the_lease_by_the_workers_own_length(self, store: Store) -> None:
         quick, slow = join(store, lease=SECOND), join(store, lease=MINUTE, now=NOW + 1)
-        assert store.beat(quick, [], now=NOW + 900_000) == HeartbeatResult(alive=True)
+        assert store.heartbeat(quick, [], now=NOW + 900_000) == HeartbeatResult(alive=True)
         assert [(seen.id, seen.lease_until) for seen in store.workers()] == [
             (quick, NOW + 1_900_000),
             (slow, NOW + 1 + MINUTE),
@@ -44,63 +44,63 @@ class Leases:
         claimed = running(store, worker)
         for step in range(1, 20):
             now = NOW + step * 20 * SECOND
-            assert store.beat(worker, [Report(claimed.id, claimed.claim)], now=now) == HeartbeatResult(alive=True)
+            assert store.heartbeat(worker, [Report(claimed.id, claimed.claim)], now=now) == HeartbeatResult(alive=True)
             assert store.lost(10, now=now).lost == []
         assert finish(store, worker, claimed, Succeeded(), now=NOW + 400 * SECOND)
 
-    def test_a_claim_late_in_the_lease_is_protected_by_the_next_beat(self, store: Store) -> None:
+    def test_a_claim_late_in_the_lease_is_protected_by_the_next_heartbeat(self, store: Store) -> None:
         worker = join(store)
-        store.beat(worker, [], now=EXPIRY - 1)
+        store.heartbeat(worker, [], now=EXPIRY - 1)
         claimed = running(store, worker, now=EXPIRY - 1)
         assert store.lost(10, now=EXPIRY + LEASE - 2).lost == []
         assert state(store, claimed.id) == State.RUNNING
 
-    def test_a_beat_that_comes_late_revives_a_worker_that_was_not_reaped(self, store: Store) -> None:
+    def test_a_heartbeat_that_comes_late_revives_a_worker_that_was_not_reaped(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        assert store.beat(worker, [Report(claimed.id, 1)], now=EXPIRY + MINUTE) == HeartbeatResult(alive=True)
+        assert store.heartbeat(worker, [Report(claimed.id, 1)], now=EXPIRY + MINUTE) == HeartbeatResult(alive=True)
         assert store.lost(10, now=EXPIRY + MINUTE).lost == []
 
-    def test_a_beat_stores_progress_where_it_changed(self, store: Store) -> None:
+    def test_a_heartbeat_stores_progress_where_it_changed(self, store: Store) -> None:
         worker = join(store)
         one, two = running(store, worker), running(store, worker)
-        store.beat(worker, [Report(one.id, 1, "[1,10]"), Report(two.id, 1)], now=NOW)
+        store.heartbeat(worker, [Report(one.id, 1, "[1,10]"), Report(two.id, 1)], now=NOW)
         assert (row(store, one.id).progress, row(store, two.id).progress) == ("[1,10]", None)
-        store.beat(worker, [Report(one.id, 1), Report(two.id, 1, "[5,10]")], now=NOW)
+        store.heartbeat(worker, [Report(one.id, 1), Report(two.id, 1, "[5,10]")], now=NOW)
         assert (row(store, one.id).progress, row(store, two.id).progress) == ("[1,10]", "[5,10]")
 
-    def test_a_beat_tells_which_jobs_someone_asked_to_cancel(self, store: Store) -> None:
+    def test_a_heartbeat_tells_which_jobs_someone_asked_to_cancel(self, store: Store) -> None:
         worker = join(store)
         going, cancelled = running(store, worker), running(store, worker)
         change(store, Transition.CANCEL, cancelled.id)
         reports = [Report(going.id, 1), Report(cancelled.id, 1)]
         for _ in range(2):
-            assert store.beat(worker, reports, now=NOW) == HeartbeatResult(alive=True, cancelled=frozenset({cancelled.id}))
+            assert store.heartbeat(worker, reports, now=NOW) == HeartbeatResult(alive=True, cancelled=frozenset({cancelled.id}))
         assert row(store, cancelled.id).cancelling
         assert not row(store, going.id).cancelling
 
-    def test_a_beat_tells_which_jobs_are_no_longer_the_workers(self, store: Store) -> None:
+    def test_a_heartbeat_tells_which_jobs_are_no_longer_the_workers(self, store: Store) -> None:
         worker, other = join(store), join(store)
         mine = running(store, worker)
         theirs = running(store, other)
         waiting, unknown = queued(store), new().id
         done = job_done(store, worker)
         reports = [Report(id, 1, "[1,2]") for id in (mine.id, theirs.id, waiting, unknown, done)]
-        heartbeat = store.beat(worker, reports, now=NOW)
+        heartbeat = store.heartbeat(worker, reports, now=NOW)
         assert heartbeat == HeartbeatResult(alive=True, lost=frozenset({theirs.id, waiting, unknown, done}))
         assert [each.progress for each in store.get([theirs.id, waiting, done])] == [None] * 3
 
-    def test_a_beat_tells_a_claim_that_the_worker_itself_claimed_anew(self, store: Store) -> None:
+    def test_a_heartbeat_tells_a_claim_that_the_worker_itself_claimed_anew(self, store: Store) -> None:
         worker = join(store)
         first = running(store, worker)
         finish(store, worker, first, OUTCOMES["released"])
         (second,) = claim(store, worker)
-        assert store.beat(worker, [Report(first.id, first.claim, "1")], now=NOW).lost == {first.id}
-        assert store.beat(worker, [Report(first.id, second.claim)], now=NOW).lost == frozenset()
+        assert store.heartbeat(worker, [Report(first.id, first.claim, "1")], now=NOW).lost == {first.id}
+        assert store.heartbeat(worker, [Report(first.id, second.claim)], now=NOW).lost == frozenset()
         assert row(store, first.id).progress is None
 
     @pytest.mark.parametrize("scenario", ["never joined", "left", "reaped"])
-    def test_a_beat_brings_no_forgotten_worker_back(self, store: Store, scenario: str) -> None:
+    def test_a_heartbeat_brings_no_forgotten_worker_back(self, store: Store, scenario: str) -> None:
         worker = new_id() if scenario == "never joined" else join(store)
         id = queued(store)
         claim(store, worker)
@@ -108,7 +108,7 @@ class Leases:
             store.leave(worker, now=NOW)
         store.lost(10, now=EXPIRY)
         before = row(store, id)
-        assert not store.beat(worker, [Report(id, 1, "1")], now=EXPIRY).alive
+        assert not store.heartbeat(worker, [Report(id, 1, "1")], now=EXPIRY).alive
         assert (store.workers(), row(store, id)) == ([], before)
 
     def test_a_lost_job_is_queued_at_once_while_attempts_remain(self, store: Store) -> None:
@@ -167,7 +167,7 @@ class Leases:
     def test_the_time_since_the_start_loses_nothing(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        store.beat(worker, [Report(claimed.id, 1)], now=NOW + 1000 * LEASE)
+        store.heartbeat(worker, [Report(claimed.id, 1)], now=NOW + 1000 * LEASE)
         assert store.lost(10, now=NOW + 1000 * LEASE).lost == []
 
     def test_reaping_tells_how_long_until_the_next_lease_runs_out(self, store: Store) -> None:
@@ -211,7 +211,7 @@ class Leases:
     def test_only_the_jobs_of_the_dead_worker_are_lost(self, store: Store) -> None:
         dead, alive = join(store), join(store)
         gone, kept = running(store, dead), running(store, alive)
-        store.beat(alive, [], now=EXPIRY - 1)
+        store.heartbeat(alive, [], now=EXPIRY - 1)
         assert ids_of(store.lost(10, now=EXPIRY).lost) == [gone.id]
         assert [seen.id for seen in store.workers()] == [alive]
         assert (row(store, kept.id).state, row(store, kept.id).worker) == (State.RUNNING, alive)
@@ -221,7 +221,7 @@ class Leases:
         claimed = running(store, worker)
         store.lost(10, now=EXPIRY)
         before = row(store, claimed.id)
-        assert not store.beat(worker, [Report(claimed.id, 1, "1")], now=EXPIRY).alive
+        assert not store.heartbeat(worker, [Report(claimed.id, 1, "1")], now=EXPIRY).alive
         assert not finish(store, worker, claimed, Succeeded(), now=EXPIRY)
         assert claim(store, worker, now=EXPIRY) == []
         store.leave(worker, now=EXPIRY)

@@ -241,7 +241,7 @@ class Outcomes:
             job = running(
                 store, worker, queue="mail", priority=3, run_at=NOW - 1, max_attempts=9, key="k", context='{"tenant":1}'
             )
-            store.beat(worker, [Report(job.id, job.claim, '{"done":1}')], now=NOW)
+            store.heartbeat(worker, [Report(job.id, job.claim, '{"done":1}')], now=NOW)
             finish(store, worker, job, Succeeded(result), now=LATER, took=5)
             kept.append(replace(row(store, job.id), id="", result=None))
         assert kept[0] == kept[1]

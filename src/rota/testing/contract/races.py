@@ -227,7 +227,7 @@ class Races:
             worker = join(clone)
             for _ in range(ROUNDS):
                 claims = claim(clone, worker, 20)
-                clone.beat(worker, [], now=NOW)
+                clone.heartbeat(worker, [], now=NOW)
                 clone.finish(worker, _succeeded(claims)[::-1], claim_request(worker, 0), now=NOW)
 
         def tidy(clone: Store) -> None:

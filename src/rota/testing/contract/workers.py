@@ -99,7 +99,7 @@ class Workers:
         store.leave(worker, now=NOW)
         before = row(store, claimed.id)
         assert not finish(store, worker, claimed, Succeeded())
-        assert not store.beat(worker, [], now=NOW).alive
+        assert not store.heartbeat(worker, [], now=NOW).alive
         assert row(store, claimed.id) == before
 
     def test_leaving_twice_or_without_having_joined_is_fine(self, store: Store) -> None:

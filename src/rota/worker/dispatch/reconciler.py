@@ -100,7 +100,7 @@ class Reconciler:
         latest = {attempt.job.id: attempt for attempt in sorted((*unrecorded, *unresolved), key=lambda each: each.job.claim)}
         reports = [Report(attempt.job.id, attempt.job.claim) for attempt in latest.values()]
         try:
-            result = self._store.beat(worker, reports, self._app.now())
+            result = self._store.heartbeat(worker, reports, self._app.now())
         except SchemaMismatch as error:  # the store still accepts the outcomes of running jobs
             self._shut_out(error)
             result = HeartbeatResult(alive=True)

@@ -132,7 +132,7 @@ class SupervisorPipe:
     def led(self) -> None:
         self._send_throttled(b"led")
 
-    def beat(self) -> None:
+    def heartbeat(self) -> None:
         self._send_throttled(b"beat")
 
     def joined(self, worker: str) -> None:

@@ -86,7 +86,7 @@ class Announcer:
     def led(self) -> None:
         self._dispatcher_at = monotonic()
 
-    def beat(self) -> None:
+    def heartbeat(self) -> None:
         self._heartbeat_at = monotonic()
 
     def joined(self, worker: str) -> None:

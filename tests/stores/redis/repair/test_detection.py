@@ -52,7 +52,7 @@ def test_all_that_goes_through_jobs_goes_on_where_a_hundred_keys_are_gone(store:
     store.counts()
     store.unfinished()
     store.flow(DAY, now=NOW)
-    store.beat(worker, [Report(row.id, row.claim) for row in rows if row.state is State.RUNNING], now=NOW)
+    store.heartbeat(worker, [Report(row.id, row.claim) for row in rows if row.state is State.RUNNING], now=NOW)
     assert {job.id for job in store.claim(ask_all(worker, 100), now=NOW)} <= there
     assert {job.id for job in admit(store, worker, TENANTS, queues=("q0", "q1"), slots=20).claimed} <= there
     store.promote(100, now=NOW + MINUTE)
@@ -80,7 +80,7 @@ def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_heartbe
     gone = running(store, worker, key="k", args=LONG)
     keys.delete(job_key(gone.id))
     other = queued(store, key="k")
-    assert store.beat(worker, [Report(gone.id, 1)], now=NOW).lost == {gone.id}
+    assert store.heartbeat(worker, [Report(gone.id, 1)], now=NOW).lost == {gone.id}
     assert numbers(store) == {("default", "tests.task", "queued"): 1}
     assert ids(put(store, new(key="k"))) == [other]
     assert not finish(store, worker, gone, OUTCOMES["succeeded"])
@@ -93,7 +93,7 @@ def test_a_running_job_whose_key_was_deleted_gives_its_permits_back(store: Store
     put(store, *(job() for _ in range(4)))
     [first, second] = admit_all(store, worker, mail(concurrency=2))
     keys.delete(job_key(first.id))
-    store.beat(worker, [Report(first.id, 1), Report(second.id, 1)], now=NOW)
+    store.heartbeat(worker, [Report(first.id, 1), Report(second.id, 1)], now=NOW)
     assert running_and_held(store, "concurrency of mail") == (1, 2)
     assert len(admit_all(store, worker, mail(concurrency=2))) == 1
 

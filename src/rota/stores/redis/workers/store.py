@@ -51,7 +51,7 @@ class RedisWorkers(RedisFeature):
     def expire(self, worker: str, now: Micros | None = None) -> None:
         self._ready().run("expire", worker, now=now)
 
-    def beat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
+    def heartbeat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
         lost: frozenset[str] = frozenset()
         cancelled: frozenset[str] = frozenset()
         request = None

@@ -43,7 +43,7 @@ class SqlWorkers(SqlFeature):
     def expire(self, worker: str, now: Micros | None = None) -> None:
         self._database.send([("expire", {"worker": worker, "now": now})], durable=False)
 
-    def beat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
+    def heartbeat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
         calls: list[Call] = [("heartbeat", {"worker": worker, "now": now}), ("needs", {})]
         progress = rows.report_params(worker, running)
         if progress["ids"]:

@@ -42,7 +42,7 @@ CHANGES: dict[str, Callable[[Store, str, str], object]] = {
     "an edit": lambda store, id, worker: store.edit(Edit(priority=9), [_first_queued(store)], now=NOW),
     "a promotion": lambda store, id, worker: store.promote(10, now=NOW + MINUTE),
     "a join": lambda store, id, worker: join(store),
-    "a beat": lambda store, id, worker: store.beat(worker, [], now=NOW),
+    "a heartbeat": lambda store, id, worker: store.heartbeat(worker, [], now=NOW),
     "a leave": lambda store, id, worker: store.leave(worker, now=NOW),
     "a reaping": lambda store, id, worker: store.lost(10, now=NOW + LEASE),
     "a pruning": lambda store, id, worker: store.prune({State.SUCCEEDED: 0}, 10, now=NOW + 1),

@@ -97,7 +97,7 @@ class PermitKeeper:
                         self._store.leave(self._worker.id, self._now())
                         return
                     if monotonic() - renewed_at > min(lease / 6, 1.0):
-                        if not self._store.beat(self._worker.id, [], self._now()).alive:
+                        if not self._store.heartbeat(self._worker.id, [], self._now()).alive:
                             return
                         renewed_at = monotonic()
                 except StoreError as error:
