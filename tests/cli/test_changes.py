@@ -38,7 +38,7 @@ def test_a_retry_gives_a_job_that_lost_all_its_workers_its_attempts_again(url: s
             long_ago = machine_now() - 3600 * SECOND
             app.store.join(worker, long_ago)
             assert len(app.store.claim(ClaimRequest(worker.id, (job.queue,), 1), long_ago)) == 1
-            assert len(app.store.lost(10).lost) == 1
+            assert len(app.store.rescue(10).lost) == 1
         for job in (by_id, by_filter):
             assert (job.refresh().status, job.attempt) == (State.FAILED, 2)
             assert (job.reason or "").startswith("worker lost")

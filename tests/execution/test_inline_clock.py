@@ -54,18 +54,18 @@ def test_leases_follow_the_apps_clock_whatever_now_is(clocked: Rota, clock: Cloc
 def test_the_claims_own_lease_goes_by_the_stores_clock_too(app: Rota, days: int) -> None:
     """Or it would be lost to the first worker that looks, or hold the job for a day if this process were killed."""
     left = []
-    reaped = []
+    rescued = []
 
     def body() -> None:
         left.extend(worker.lease_until - app.store.vitals().now for worker in app.workers())
-        reaped.extend(app.store.lost(10).lost)
+        rescued.extend(app.store.rescue(10).lost)
 
     app.task(name="t")(body)
     moment = datetime.now(UTC) + timedelta(days=days)
     app.named("t").using(run_at=moment).enqueue_many([(), ()])
     assert [str(event) for event in app.drain(now=moment)] == ["ran t"] * 2
     assert all(LEASE - 60 * SECOND < lease <= LEASE for lease in left)
-    assert (len(left), reaped) == (2, [])
+    assert (len(left), rescued) == (2, [])
 
 
 def test_a_drain_follows_an_advancing_clock(store_url: str) -> None:

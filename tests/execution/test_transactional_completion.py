@@ -112,7 +112,7 @@ def test_a_transaction_of_the_callers_own_may_be_committed_after_the_run(postgre
         own.close()
         assert effects(postgres_url) == [paid.id]
         worker = app.workers()[-1]  # it left, and is looked at once more for the job that it left behind
-        assert app.store.lost(10, now=worker.lease_until).lost[0].id == undone.id
+        assert app.store.rescue(10, now=worker.lease_until).lost[0].id == undone.id
 
 
 def test_the_memory_store_refuses_finish_within() -> None:

@@ -147,7 +147,7 @@ def rescue(app: Rota, dead: Program) -> None:
         rows = [row for row in app.store.workers() if row.pid == dead.pid]
         for row in rows:
             app.store.expire(row.id)
-            app.store.lost(500)
+            app.store.rescue(500)
         return not rows
 
     eventually(is_gone)  # the server may still be running the worker's last request

@@ -116,7 +116,7 @@ def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url:
                 if number % 2:
                     app.store.leave(row.id)
                 else:
-                    app.store.lost(500)
+                    app.store.rescue(500)
 
         with ThreadPoolExecutor(many) as pool:
             list(pool.map(work, range(many)))
@@ -145,7 +145,7 @@ def pause(app: Rota) -> None:
 
 def reap(app: Rota) -> None:
     for _ in range(50):
-        app.store.lost(500)
+        app.store.rescue(500)
 
 
 def left(app: Rota, queues: list[str]) -> int:

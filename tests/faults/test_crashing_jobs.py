@@ -21,7 +21,7 @@ def test_the_neighbours_of_several_crashing_jobs_succeed_with_three_attempts(app
             break
         for row in app.store.workers():
             app.store.expire(row.id, None)
-        app.store.lost(100, None)
+        app.store.rescue(100, None)
         # A burst does not wait for the suspects that an earlier worker has postponed.
         eventually(lambda: app.store.promote(100, None).next_in is None)
     jobs = app.store.find(Filter(tuple(State)), 100)

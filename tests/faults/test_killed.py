@@ -104,7 +104,7 @@ def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Flee
 
     def reap() -> None:
         while not ended.is_set():
-            lost.extend(app.store.lost(500).lost)
+            lost.extend(app.store.rescue(500).lost)
 
     reaper = threading.Thread(target=reap)
     reaper.start()

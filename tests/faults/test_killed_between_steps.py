@@ -50,7 +50,7 @@ def test_the_next_worker_resumes_after_the_last_saved_step(store_url: str, tmp_p
         assert run_worker() == -signal.SIGKILL
         for dead in app.store.workers():
             app.store.expire(dead.id)
-        app.store.lost(10)
+        app.store.rescue(10)
         assert run_worker() == 0
         assert job.refresh().result() == ["charge", "label", "ship"]
     assert (tmp_path / "effects").read_text().split() == ["charge", "label", "ship"]

@@ -134,7 +134,7 @@ class Bank:
         frozen = {row.id for row in store.workers() if row.pid in pids}
         self.hire(len(victims) + 1)
         eventually(lambda: all(row.lease_until < store.vitals().now for row in store.workers() if row.pid in pids))
-        store.lost(500)
+        store.rescue(500)
 
         def is_settled(row: Any) -> bool:
             """A job stays with a worker that froze while it had the job locked."""

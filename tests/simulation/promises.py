@@ -189,7 +189,7 @@ class Promises:
         if ends:
             outcomes = [f"{self.specs[end.id].number} {type(end.outcome).__name__}" for end in ends]
             self.note(f"{link.process.name} writes {sorted(outcomes)}")
-        if name in ("join", "leave") or (name == "reconcile" and result) or (name == "lost" and result.lost):
+        if name in ("join", "leave") or (name == "reconcile" and result) or (name == "rescue" and result.lost):
             self.note(f"{link.process.name} calls {name}")
         return result
 

@@ -122,7 +122,7 @@ def test_a_job_that_was_rescued_before_the_record_of_its_start_runs_once() -> No
         def script(call: str, message: str) -> float:
             if (call, message) == ("record_starts", "requests") and not world.app.store.attempts(id):
                 world.app.store.expire(world.workers[link].id)  # as after a failover, the worker has no reason for doubt
-                world.app.store.lost(1)
+                world.app.store.rescue(1)
                 injected.happened = True
             return 0.0
 

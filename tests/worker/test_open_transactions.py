@@ -75,7 +75,7 @@ def test_a_worker_ends_although_task_functions_left_their_transactions_open(
         kept[undone.id].rollback()
         for own in kept.values():
             own.close()
-        assert eventually(lambda: app.store.lost(10).lost)[0].id == undone.id
+        assert eventually(lambda: app.store.rescue(10).lost)[0].id == undone.id
         assert (paid.refresh().status, undone.refresh().status) == (State.SUCCEEDED, State.QUEUED)
         assert (effects(postgres_url), app.workers()) == ([paid.id], [])
 
@@ -118,7 +118,7 @@ def test_a_rescue_does_not_wait_for_an_open_transaction(postgres_url: str) -> No
             job = forget.enqueue()
             eventually(lambda: kept)
             later = app.store.vitals().now + 3600 * SECOND
-            assert app.store.lost(10, now=later).lost == []
+            assert app.store.rescue(10, now=later).lost == []
             assert [each.id for each in app.workers()] == [worker.id]
             kept[0].commit()
             kept[0].close()

@@ -24,7 +24,7 @@ def test_a_pause_releases_it_without_using_an_attempt(
     for _ in range(LOSSES):
         worker, _ = claimed(app, queue="elsewhere")
         app.store.expire(worker, None)
-        assert len(app.store.lost(1).lost) == 1
+        assert len(app.store.rescue(1).lost) == 1
     neighbour = app.task(name="long")(lambda: (busy.set(), go.wait())).enqueue()
     with working(app, queues=["default"], poll=0.05):
         assert busy.wait(PATIENCE)

@@ -35,7 +35,7 @@ def test_it_finishes_its_running_job_and_claims_no_other(
         if reconnects:
             worker._dispatcher._reconciler.begin()
         eventually(lambda: worker._registration.renewed_at > shut_out_at + 1)
-        assert app.store.lost(10, past_lease).lost == []
+        assert app.store.rescue(10, past_lease).lost == []
         assert worker.health().live
         go.set()
         assert worker.wait(PATIENCE)
@@ -70,7 +70,7 @@ def test_it_keeps_its_lease_until_it_leaves(store) -> None:
     shut_out(store)
     with pytest.raises(SchemaMismatch):
         store.heartbeat(worker, [], row.lease_until - 1)
-    assert store.lost(10, row.lease_until).lost == []
+    assert store.rescue(10, row.lease_until).lost == []
     store.leave(worker, row.lease_until)
     assert (state(store, id), store.workers()) == (State.QUEUED, [])
 
@@ -81,5 +81,5 @@ def test_its_jobs_are_rescued_if_it_dies(store) -> None:
     queued(store)
     join(store, now=now, lease=1)  # gives the first rescue a reason to run
     shut_out(store)
-    assert (store.lost(9, now + LEASE - 1).lost, claim(store, worker)) == ([], [])
-    assert [lost.id for lost in store.lost(9, now + LEASE).lost] == [job.id]
+    assert (store.rescue(9, now + LEASE - 1).lost, claim(store, worker)) == ([], [])
+    assert [lost.id for lost in store.rescue(9, now + LEASE).lost] == [job.id]

@@ -23,7 +23,7 @@ pytestmark = pytest.mark.slow
 
 ONCE = ["declare", "join", "clone", "line", "rest", "reconcile", "leave", "heartbeat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
-OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "lost", *ONCE]
+OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "rescue", *ONCE]
 CASES = [
     # What fails before it reaches the store is the same on each. What was done there is not.
     pytest.param(kind, operation, error, after, id=f"{kind}-{operation}-{error.__name__}-{'after' if after else 'before'}")

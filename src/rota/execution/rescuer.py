@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from rota._utils.clock import Micros
-from rota.model import Filter, Reaped, State, WorkerRow
+from rota.model import Filter, RescueResult, State, WorkerRow
 from rota.rules.workers import leases
 from rota.stores.base import Store
 
@@ -31,7 +31,7 @@ class Rescuer:
         self._store.expire(worker, self._now())
         self._exited.add(worker)
 
-    def rescue(self, own_id: str, limit: int) -> Reaped:
+    def rescue(self, own_id: str, limit: int) -> RescueResult:
         """Rescue up to `limit` jobs. `next_in` is the time until the next call is due.
 
         Call it right after worker `own_id` has joined or sent a heartbeat. That write shows that the store was available, and
@@ -40,10 +40,10 @@ class Rescuer:
         self.waiting = False
         if (now := self._now()) is not None:  # a test's clock stands still, so no grace period would end
             self._exited.clear()
-            return self._store.lost(limit, now)
+            return self._store.rescue(limit, now)
         workers = {worker.id: worker for worker in self._store.workers()}
         if (own := workers.pop(own_id, None)) is None:
-            return Reaped([], None)
+            return RescueResult([], None)
         now = own.lease_until - own.lease
         self._exited &= {worker.claims_as for worker in workers.values()}
         others = [worker for worker in workers.values() if worker.claims_as not in self._exited]
@@ -51,9 +51,9 @@ class Rescuer:
         next_in = leases.next_look(others, self._since, now)
         self.waiting = any(map(self._worth_waiting_for, leases.in_grace(others, self._since, now)))
         if self.waiting:
-            return Reaped([], next_in)
-        rescued = self._store.lost(limit, now)
-        return Reaped(rescued.lost, min((each for each in (next_in, rescued.next_in) if each is not None), default=None))
+            return RescueResult([], next_in)
+        rescued = self._store.rescue(limit, now)
+        return RescueResult(rescued.lost, min((each for each in (next_in, rescued.next_in) if each is not None), default=None))
 
     def _worth_waiting_for(self, worker: WorkerRow) -> bool:
         return not self._short_lived or bool(self._store.find(Filter((State.RUNNING,), worker=worker.claims_as), 1))

@@ -207,7 +207,7 @@ class LimitsMachine(RuleBasedStateMachine):
         self.now += LEASE
         for worker in self.workers:
             self.store.heartbeat(worker, [], now=self.now)
-        while self.store.lost(2, now=self.now).next_in == 0:
+        while self.store.rescue(2, now=self.now).next_in == 0:
             pass
         self._ended([id for id, (by, _, _) in self.running.items() if by == dead])
 

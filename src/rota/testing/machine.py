@@ -240,7 +240,7 @@ class StoreMachine(RuleBasedStateMachine):
     def rescue(self, limit: int) -> None:
         dead = self.model.dead(self.now)
         held = sum(len(self.model.claimed_by(worker)) for worker in dead)
-        rescued = self.store.lost(limit, now=self.now)
+        rescued = self.store.rescue(limit, now=self.now)
         suspects = sum(self.model.jobs[lost.id].losses >= SUSPECT_AFTER for lost in rescued.lost)
         assert len(rescued.lost) - suspects <= min(limit, held) <= len(rescued.lost)
         for lost in rescued.lost:

@@ -21,7 +21,7 @@ def crash(app: Rota, times: int) -> None:
     for number in range(times):
         start(app, f"w{number}")
         app.store.expire(f"w{number}", None)
-        app.store.lost(10, None)
+        app.store.rescue(10, None)
 
 
 def named(app: Rota) -> list[str | None]:

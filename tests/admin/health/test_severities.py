@@ -102,7 +102,7 @@ def test_a_crashing_job_is_critical_until_it_has_finished(app: Rota, clock: Cloc
         [claim] = app.store.claim(ClaimRequest(worker, ("default",), 1), app.now())
         app.store.record_starts(worker, [Start(claim.id, claim.claim)])
         clock.forward(61)
-        app.store.lost(10, app.now())
+        app.store.rescue(10, app.now())
         seen.append(severities(app, "crashing"))
         if job.refresh().row.state.final:
             break

@@ -18,7 +18,7 @@ def lost(worker, times, count=1, queue="default"):
         worker.store.join(row := worker.registration.new_row(), None)
         worker.store.claim(ClaimRequest(row.id, (queue,), count), None)
         worker.store.expire(row.id, None)
-        assert len(worker.store.lost(count, None).lost) == count
+        assert len(worker.store.rescue(count, None).lost) == count
     return ids
 
 
@@ -211,7 +211,7 @@ def test_the_suspect_with_the_most_losses_bounds_the_others(parts):
         worker.store.join(row := worker.registration.new_row(), None)
         worker.store.claim(ClaimRequest(row.id, ("default",), 3), None)
         worker.store.expire(row.id, None)
-        assert len(worker.store.lost(3, None).lost) == 3
+        assert len(worker.store.rescue(3, None).lost) == 3
     serve(worker)
     worker.sleep(3)
     assert running(worker) == [worst]

@@ -282,14 +282,14 @@ def test_a_worker_that_is_being_removed_claims_nothing(store, rival, how):
 def test_a_rescue_spares_a_worker_whose_heartbeat_is_being_written(store, rival):
     running(store, join(store))
     rival.run("update rota_workers set lease_until = lease_until + lease")
-    assert rival.does_not_delay(store.lost, 9, NOW + LEASE).lost == []
+    assert rival.does_not_delay(store.rescue, 9, NOW + LEASE).lost == []
 
 
 def test_a_rescue_and_a_heartbeat_skip_a_job_that_is_being_finished(store, rival):
     claimed = running(store, worker := join(store))
     rival.run("delete from rota_jobs")
     assert rival.does_not_delay(store.heartbeat, worker, [Report(claimed.id, 1, "[1,2]")], NOW).alive
-    assert rival.does_not_delay(store.lost, 9, NOW + LEASE).lost == []
+    assert rival.does_not_delay(store.rescue, 9, NOW + LEASE).lost == []
 
 
 def test_promotion_and_expiry_skip_a_job_that_is_being_changed(store, rival):

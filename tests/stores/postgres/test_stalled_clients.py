@@ -12,7 +12,7 @@ import pytest
 from rota._utils.ids import new_id
 from rota._utils.wakeup import Wakeup
 from rota.errors import StoreUnavailable
-from rota.model import ClaimRequest, FinishResult, NewJob, Reaped
+from rota.model import ClaimRequest, FinishResult, NewJob, RescueResult
 from rota.stores import open_store
 from rota.stores.base import Store, WorkerChannel
 from rota.stores.postgres import stalled
@@ -82,7 +82,7 @@ def test_its_jobs_go_to_others_when_its_lease_has_run_out(
     store: Store, frozen: Frozen, caplog: pytest.LogCaptureFixture
 ) -> None:
     store.expire(frozen.id)
-    assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]
+    assert [job.id for job in eventually(lambda: store.rescue(10).lost)] == [frozen.running]
     assert {job.id for job in store.claim(ClaimRequest(worker(store), ("q",), 10))} == {frozen.running, frozen.heavy}
     assert "its client had stalled" in caplog.text
     with pytest.raises(StoreUnavailable):
@@ -98,7 +98,7 @@ def test_it_is_cut_off_where_its_user_takes_on_another_role(postgres_server: Pos
     ):
         frozen = Frozen(store, line, url)
         store.expire(frozen.id)
-        assert [job.id for job in eventually(lambda: store.lost(10).lost)] == [frozen.running]
+        assert [job.id for job in eventually(lambda: store.rescue(10).lost)] == [frozen.running]
 
 
 def test_a_rescue_does_not_wait_for_a_partition_and_tries_again(store: Store, url: str) -> None:
@@ -108,8 +108,8 @@ def test_a_rescue_does_not_wait_for_a_partition_and_tries_again(store: Store, ur
     store.expire(dead)
     with psycopg.connect(url) as other:
         other.execute("select from rota_rooms for update")
-        assert store.lost(10) == Reaped([], 0)
-    assert [lost.id for lost in store.lost(10).lost] == [job]
+        assert store.rescue(10) == RescueResult([], 0)
+    assert [lost.id for lost in store.rescue(10).lost] == [job]
 
 
 @pytest.mark.parametrize("query", ["lock_partitions", "recheck_partitions"])
@@ -132,14 +132,14 @@ def test_one_that_stands_still_while_it_sends_is_cut_off_as_well(store: Store, u
         libpq.send_flush_request()
         libpq.flush()
         assert libpq.get_result() is not None
-        assert store.lost(10).next_in == 0
-        eventually(lambda: store.lost(10).next_in is None)
+        assert store.rescue(10).next_in == 0
+        eventually(lambda: store.rescue(10).next_in is None)
 
 
 def test_it_is_not_cut_off_before_its_time(store: Store, frozen: Frozen, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stalled, "_IDLE_TIMEOUT", "1h")
     store.expire(worker(store))
-    store.lost(10)
+    store.rescue(10)
     assert [job.id for job in frozen.go_on().claimed] == [frozen.heavy]
 
 
@@ -148,7 +148,7 @@ def test_a_transaction_of_somebody_elses_is_not_cut_off(store: Store, url: str, 
     store.expire(worker(store))
     with psycopg.connect(url) as other:
         other.execute("select from rota_workers for update")
-        store.lost(10)
+        store.rescue(10)
         assert other.execute("select 1").fetchall() == [(1,)]
 
 
@@ -159,7 +159,7 @@ def test_a_user_who_may_not_terminate_connections_still_rescues(store: Store, ur
         admin.execute("create role modest login in role pg_read_all_data, pg_write_all_data")
         try:
             with closing(open_store(url.replace("postgres@", "modest@"))) as modest:
-                modest.lost(10)
+                modest.rescue(10)
         finally:
             admin.execute("drop role modest")
     assert store.workers() == []

@@ -96,7 +96,7 @@ def test_when_the_last_job_is_gone_no_key_is_left_of_any(
 def test_a_rescued_job_leaves_no_key_once_it_is_deleted(store: Store, keys: Redis) -> None:
     worker = join(store)
     jobs = [running(store, worker, key=f"k{number}", max_attempts=1 + number % 2).id for number in range(6)]
-    store.lost(100, now=NOW + LEASE)
+    store.rescue(100, now=NOW + LEASE)
     assert {each.state for each in store.get(jobs)} == {State.QUEUED, State.FAILED}
     store.change(Transition.DELETE, jobs, now=NOW)
     assert left(keys) == {"{rota}:version"}

@@ -166,7 +166,7 @@ def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> N
         assert (len(turn.counted), len(turn.claimed)) == (2, 2)
         store.leave(gone)
         store.expire(dead)
-        assert len(store.lost(10).lost) == 2
+        assert len(store.rescue(10).lost) == 2
         store.promote(10)
         store.rest(me, True)
         server.set(maxmemory=0)

@@ -155,7 +155,7 @@ def a_busy_day(app: Rota, store: Store, keys: Redis, go: threading.Event) -> Non
     go.set()
     for number in range(20):
         app.resume(f"quiet {number}")
-    while store.lost(500).lost:
+    while store.rescue(500).lost:
         pass
     eventually(lambda: unfinished(app) == {("farther", "scheduled")}, within=60)
     eventually(lambda: check_owners(keys, store) or True)
@@ -212,7 +212,7 @@ def test_days_that_are_alike_leave_no_more_than_the_first(server: RedisServer, s
                 eventually(lambda app=app: unfinished(app) == set(), within=60)
             for row in dead_workers(store):
                 store.expire(row)
-            while store.lost(500).lost:
+            while store.rescue(500).lost:
                 pass
             store.change(Transition.DELETE, [row.id for row in store.find(Filter((State.QUEUED,)), 1_000)])
             app.purge(succeeded=0, failed=0, cancelled=0)

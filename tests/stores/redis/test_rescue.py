@@ -66,18 +66,18 @@ def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store
     lost = Counter[State]()
     while sum(lost.values()) < MANY:
         before = work_of(keys)
-        reaped = store.lost(STEP)
+        rescued = store.rescue(STEP)
         commands, looks = (after - was for was, after in zip(before, work_of(keys), strict=True))
-        assert 0 < len(reaped.lost) <= STEP
+        assert 0 < len(rescued.lost) <= STEP
         most |= Counter(commands=commands, looks=looks)
-        lost.update(each.state for each in reaped.lost)
+        lost.update(each.state for each in rescued.lost)
         new = NewJob(new_id(), "task", "default", "[[],{}]")
         store.insert([new])
         assert [claimed.id for claimed in store.claim(ClaimRequest(other.id, ("default",), 10))] == [new.id]
     assert lost == wanted == states(store)
     assert most["commands"] < 10 * STEP
     assert most["looks"] < 10 * STEP
-    assert store.lost(STEP).lost == []
+    assert store.rescue(STEP).lost == []
     assert [worker.id for worker in store.workers()] == [other.id]
 
 
@@ -92,14 +92,14 @@ def test_a_worker_that_takes_them_back_keeps_its_lease_and_goes_on_with_others(
         def task(number: int) -> None:
             ran[number] += 1
 
-        rescue, between = type(store).lost, []
+        rescue, between = type(store).rescue, []
 
         def rescue_and_run_a_job(*args, **options):
-            if (reaped := rescue(*args, **options)).lost:
-                between.append((len(reaped.lost), task.enqueue(len(between)).wait(PATIENCE).status))
-            return reaped
+            if (rescued := rescue(*args, **options)).lost:
+                between.append((len(rescued.lost), task.enqueue(len(between)).wait(PATIENCE).status))
+            return rescued
 
-        monkeypatch.setattr(type(store), "lost", rescue_and_run_a_job)
+        monkeypatch.setattr(type(store), "rescue", rescue_and_run_a_job)
         with working(app, lease=6.0, queues=["default"], poll=0.5):
             [worker] = eventually(lambda: [each for each in app.workers() if each.name != "w"])
             eventually(lambda: sum(jobs for jobs, _ in between) == MANY)

@@ -83,7 +83,7 @@ def test_workers_that_are_gone_leave_no_key(store: Store, keys: Redis) -> None:
         store.rest(join(store), True)
     for worker in store.workers()[:10]:
         store.leave(worker.id, now=NOW)
-    store.lost(100, now=NOW + LEASE)
+    store.rescue(100, now=NOW + LEASE)
     assert left(keys) == {"{rota}:version"}
 
 
@@ -135,7 +135,7 @@ def test_jobs_whose_keys_somebody_deleted_keep_nobody_from_working(store: Store,
     assert store.promote(10, now=NOW + 5).count == 0
     assert ids(claim(store, worker, limit=1)) == [there]
     keys.delete(f"{{rota}}:job:{there.replace('-', '')}")
-    assert store.lost(10, now=NOW + LEASE).lost == []
+    assert store.rescue(10, now=NOW + LEASE).lost == []
     assert store.workers() == []
 
 

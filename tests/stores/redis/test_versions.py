@@ -250,13 +250,13 @@ def test_thousands_of_lost_jobs_come_back_in_small_steps(workers: int, each: int
         lost: set[str] = set()
         while len(lost) < workers * each:
             before = work_of(server)
-            reaped = store.lost(step).lost
+            rescued = store.rescue(step).lost
             commands, looks = (after - was for was, after in zip(before, work_of(server), strict=True))
-            assert 0 < len(reaped) <= step
+            assert 0 < len(rescued) <= step
             assert commands < 10 * step
             assert looks < 10 * step
-            lost.update(job.id for job in reaped)
-        assert store.lost(step).lost == []
+            lost.update(job.id for job in rescued)
+        assert store.rescue(step).lost == []
         assert store.workers() == []
         assert [(count.state, count.jobs) for count in store.counts()] == [(State.QUEUED, workers * each)]
 

@@ -95,7 +95,7 @@ def test_a_savepoint_that_is_rolled_back_leaves_the_job_running(store: Store, ow
 def test_a_stale_claim_is_refused(store: Store, own: Connection, became: str) -> None:
     stale = join(store)
     job = running(store, stale, max_attempts=1 if became == "failed" else 5)
-    store.lost(10, now=NOW + LEASE)
+    store.rescue(10, now=NOW + LEASE)
     fresh = join(store, now=NOW + LEASE)
     if became in ("claimed again", "finished by another"):
         (taken,) = claim(store, fresh, now=NOW + LEASE)
@@ -128,7 +128,7 @@ def test_a_lease_that_ran_out_counts_while_nobody_took_the_job(store: Store, own
     job = running(store, worker)
     finish_on(own, store, worker, job.id)
     own.commit()
-    assert store.lost(10, now=NOW + LEASE).lost == []
+    assert store.rescue(10, now=NOW + LEASE).lost == []
     assert (state(store, job.id), store.workers()) == (State.SUCCEEDED, [])
 
 
@@ -179,12 +179,12 @@ def test_nothing_that_a_worker_does_waits_for_the_transaction(postgres: tuple[St
     assert store.heartbeat(worker, reports, now=NOW).lost == NONE
     assert (row(store, job.id).progress, row(store, beside.id).progress) == (None, "[1,2]")
     store.reconcile(worker, [job.id, beside.id], now=NOW)
-    assert [lost.id for lost in store.lost(10, now=NOW + LEASE).lost] == [beside.id]
+    assert [lost.id for lost in store.rescue(10, now=NOW + LEASE).lost] == [beside.id]
     assert {each.id for each in store.workers()} == {worker}  # it is looked at again, until the transaction has ended
     store.leave(worker, now=NOW + LEASE)
     assert {each.id for each in store.workers()} == {worker}
     own.rollback()
-    assert [lost.id for lost in store.lost(10, now=NOW + 2 * LEASE).lost] == [job.id]
+    assert [lost.id for lost in store.rescue(10, now=NOW + 2 * LEASE).lost] == [job.id]
     assert store.workers() == []
 
 
@@ -214,7 +214,7 @@ def test_of_a_task_function_and_a_rescuer_one_gets_the_job(store: Store, own: Co
     worker = join(store)
     job = running(store, worker)
     steps: list[Callable[[], object]] = [
-        lambda: store.lost(10, now=NOW + LEASE),
+        lambda: store.rescue(10, now=NOW + LEASE),
         lambda: (finish_on(own, store, worker, job.id), own.commit()),
     ]
     first, second = steps if winner == "the reaper" else steps[::-1]

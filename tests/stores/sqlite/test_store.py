@@ -180,7 +180,7 @@ def test_an_idle_claim_and_promotion_write_nothing(store: Store) -> None:
     notified(line, 0)
     assert store.claim(ClaimRequest(me, ("q",), 10)) == []
     assert store.promote(10).count == 0
-    assert store.lost(10).lost == []
+    assert store.rescue(10).lost == []
     store.rest(me, True)
     assert not notified(line, 0)
     line.close()

@@ -53,7 +53,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "prunable": lambda store, id: store.prunable({State.SUCCEEDED: 0}),
     "prune": lambda store, id: store.prune({State.FAILED: 0}, 1),
     "promote": lambda store, id: store.promote(1),
-    "lost": lambda store, id: store.lost(1),
+    "rescue": lambda store, id: store.rescue(1),
     "claim": lambda store, id: store.claim(ClaimRequest("w", ("q",), 1)),
     "finish": lambda store, id: store.finish("w", [Completion(id, 1, Succeeded())], ClaimRequest("w", ("q",), 1)),
     "change": lambda store, id: store.change(Transition.RETRY, [id]),

@@ -115,7 +115,7 @@ def test_of_two_attempts_only_one_commits_a_step(postgres_shop):
             if job.attempt == 1:
                 job.step_within(stalled, "order", lambda: stalled.execute(shop.order(1)).rowcount)
                 app.store.expire(job.worker)
-                app.store.lost(10)
+                app.store.rescue(10)
                 return
             stalled.commit()
             with psycopg.connect(shop.url) as connection:

@@ -178,7 +178,7 @@ class World:
             self.kills.remove(name)
             self.killed.append(job)
             self.app.store.expire(job.worker, self.app.now())
-            self.app.store.lost(10, self.app.now())
+            self.app.store.rescue(10, self.app.now())
             saved = {step.name for step in self.job.steps()}
             self.effects = [(each, at, run) for each, at, run in self.effects if run is not job or each in saved]
         raise Killed

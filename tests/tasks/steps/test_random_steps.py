@@ -120,7 +120,7 @@ class Durable:
             self.send(job, point)
         if fault == "kill":
             self.app.store.expire(job.worker, self.app.now())
-            self.app.store.lost(10, self.app.now())
+            self.app.store.rescue(10, self.app.now())
         if fault in ("fail", "kill"):
             if after_effect:
                 self.world.effects.pop()  # it is repeated, as the manual says

@@ -499,7 +499,7 @@ def test_a_job_with_a_step_does_not_expire_after_its_worker_is_lost(clocked, clo
         job.step("charge", int)
         if job.attempt == 1:
             clocked.store.expire(job.worker, clocked.now())
-            clocked.store.lost(10, clocked.now())
+            clocked.store.rescue(10, clocked.now())
 
     job = order.enqueue()
     clocked.run_one()

@@ -24,8 +24,8 @@ from rota.model import (
     PauseRow,
     Permits,
     Promoted,
-    Reaped,
     Released,
+    RescueResult,
     Snoozed,
     State,
     Succeeded,
@@ -581,10 +581,10 @@ def heartbeat(reply: bytes) -> tuple[bool, frozenset[str], frozenset[str], int |
     return alive, frozenset(map(canonical_id, lost)), frozenset(map(canonical_id, cancelled)), needs, request
 
 
-def rescued(reply: bytes) -> Reaped:
+def rescued(reply: bytes) -> RescueResult:
     """Decode the rescued jobs and the time until the next lease expires."""
     rows, next_in = _rescued(reply)
-    return Reaped([Lost(canonical_id(id), *rest) for id, *rest in rows], next_in)  # type: ignore[arg-type]
+    return RescueResult([Lost(canonical_id(id), *rest) for id, *rest in rows], next_in)  # type: ignore[arg-type]
 
 
 def promoted(reply: bytes) -> tuple[Promoted, list[Undelivered]]:

@@ -71,7 +71,7 @@ ACTIONS: Mapping[Transition, Action] = {
     Transition.AGAIN: _by_finish(Again(BROKEN, SECOND)),
     Transition.RELEASE: _by_finish(Released("shutting down")),
     Transition.SNOOZE: _by_finish(Snoozed(SECOND)),
-    Transition.LOSE: lambda store, worker, job: store.lost(10, now=NOW + LEASE),
+    Transition.LOSE: lambda store, worker, job: store.rescue(10, now=NOW + LEASE),
     Transition.CANCEL: _manually(Transition.CANCEL),
     Transition.RETRY: _manually(Transition.RETRY),
     Transition.DELETE: _manually(Transition.DELETE),

@@ -96,9 +96,9 @@ class Claiming:
         gone = join(store)
         store.leave(gone, now=NOW)
         assert claim(store, gone) == []
-        reaped = join(store)
-        store.lost(10, now=NOW + LEASE)
-        assert claim(store, reaped) == []
+        rescued = join(store)
+        store.rescue(10, now=NOW + LEASE)
+        assert claim(store, rescued) == []
         assert (state(store, id), row(store, id).claim) == (State.QUEUED, 0)
 
     def test_an_unknown_worker_claims_nothing_with_its_finishes_either(self, store: Store) -> None:

@@ -53,7 +53,7 @@ class ContextPropagation:
         else:
             (first,) = claim(store, worker)
             if scenario == "lost":
-                store.lost(10, now=NOW + LEASE)
+                store.rescue(10, now=NOW + LEASE)
                 worker = join(store, now=NOW + LEASE)
             else:
                 finish(store, worker, first, Succeeded() if scenario == "succeeded" else OUTCOMES[scenario])

@@ -6,7 +6,7 @@ import pytest
 
 from rota._utils.clock import SECOND
 from rota._utils.ids import new_id
-from rota.model import HeartbeatResult, Lost, Reaped, Report, State, Succeeded, Transition
+from rota.model import HeartbeatResult, Lost, Report, RescueResult, State, Succeeded, Transition
 from rota.stores.base import Store
 from rota.testing.contract.helpers import (
     LEASE,
@@ -45,21 +45,21 @@ class Leases:
         for step in range(1, 20):
             now = NOW + step * 20 * SECOND
             assert store.heartbeat(worker, [Report(claimed.id, claimed.claim)], now=now) == HeartbeatResult(alive=True)
-            assert store.lost(10, now=now).lost == []
+            assert store.rescue(10, now=now).lost == []
         assert finish(store, worker, claimed, Succeeded(), now=NOW + 400 * SECOND)
 
     def test_a_claim_late_in_the_lease_is_protected_by_the_next_heartbeat(self, store: Store) -> None:
         worker = join(store)
         store.heartbeat(worker, [], now=EXPIRY - 1)
         claimed = running(store, worker, now=EXPIRY - 1)
-        assert store.lost(10, now=EXPIRY + LEASE - 2).lost == []
+        assert store.rescue(10, now=EXPIRY + LEASE - 2).lost == []
         assert state(store, claimed.id) == State.RUNNING
 
     def test_a_heartbeat_that_comes_late_revives_a_worker_that_was_not_reaped(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         assert store.heartbeat(worker, [Report(claimed.id, 1)], now=EXPIRY + MINUTE) == HeartbeatResult(alive=True)
-        assert store.lost(10, now=EXPIRY + MINUTE).lost == []
+        assert store.rescue(10, now=EXPIRY + MINUTE).lost == []
 
     def test_a_heartbeat_stores_progress_where_it_changed(self, store: Store) -> None:
         worker = join(store)
@@ -106,7 +106,7 @@ class Leases:
         claim(store, worker)
         if scenario == "left":
             store.leave(worker, now=NOW)
-        store.lost(10, now=EXPIRY)
+        store.rescue(10, now=EXPIRY)
         before = row(store, id)
         assert not store.heartbeat(worker, [Report(id, 1, "1")], now=EXPIRY).alive
         assert (store.workers(), row(store, id)) == ([], before)
@@ -114,8 +114,8 @@ class Leases:
     def test_a_lost_job_is_queued_at_once_while_attempts_remain(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=2)
-        reaped = store.lost(10, now=EXPIRY)
-        assert reaped == Reaped([Lost(claimed.id, "tests.task", "default", 1, worker, State.QUEUED, "w")], None)
+        rescued = store.rescue(10, now=EXPIRY)
+        assert rescued == RescueResult([Lost(claimed.id, "tests.task", "default", 1, worker, State.QUEUED, "w")], None)
         back = row(store, claimed.id)
         assert (back.state, back.worker, back.claim, back.attempt) == (State.QUEUED, None, 1, 1)
         (again,) = claim(store, join(store, now=EXPIRY), now=EXPIRY)
@@ -124,8 +124,8 @@ class Leases:
     def test_a_job_lost_on_its_last_attempt_fails_and_says_why(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=1)
-        reaped = store.lost(10, now=EXPIRY)
-        assert reaped.lost == [Lost(claimed.id, "tests.task", "default", 1, worker, State.FAILED, "w")]
+        rescued = store.rescue(10, now=EXPIRY)
+        assert rescued.lost == [Lost(claimed.id, "tests.task", "default", 1, worker, State.FAILED, "w")]
         failed = row(store, claimed.id)
         assert (failed.state, failed.finished_at, failed.attempt) == (State.FAILED, EXPIRY, 1)
         assert str(failed.reason).startswith("worker lost")
@@ -136,20 +136,20 @@ class Leases:
         for _ in range(3):
             finish(store, worker, claimed, OUTCOMES["released"])
             (claimed,) = claim(store, worker)
-        assert [lost.state for lost in store.lost(10, now=EXPIRY).lost] == [State.QUEUED]
+        assert [lost.state for lost in store.rescue(10, now=EXPIRY).lost] == [State.QUEUED]
 
     def test_a_lost_job_that_someone_asked_to_cancel_is_cancelled(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         change(store, Transition.CANCEL, claimed.id)
-        assert [lost.state for lost in store.lost(10, now=EXPIRY).lost] == [State.CANCELLED]
+        assert [lost.state for lost in store.rescue(10, now=EXPIRY).lost] == [State.CANCELLED]
         assert (row(store, claimed.id).state, row(store, claimed.id).finished_at) == (State.CANCELLED, EXPIRY)
 
     @pytest.mark.parametrize("max_attempts", [1, 5])
     def test_a_lost_attempt_is_remembered(self, store: Store, max_attempts: int) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=max_attempts)
-        store.lost(10, now=EXPIRY)
+        store.rescue(10, now=EXPIRY)
         (attempt,) = store.attempts(claimed.id)
         assert (attempt.claim, attempt.attempt, attempt.worker) == (1, 1, worker)
         assert (attempt.ended_at, attempt.outcome) == (EXPIRY, "lost")
@@ -160,36 +160,36 @@ class Leases:
     def test_nothing_is_lost_while_its_workers_lease_lasts(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        assert store.lost(10, now=EXPIRY - 1) == Reaped([], 1)
+        assert store.rescue(10, now=EXPIRY - 1) == RescueResult([], 1)
         assert state(store, claimed.id) == State.RUNNING
-        assert len(store.lost(10, now=EXPIRY).lost) == 1
+        assert len(store.rescue(10, now=EXPIRY).lost) == 1
 
     def test_the_time_since_the_start_loses_nothing(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         store.heartbeat(worker, [Report(claimed.id, 1)], now=NOW + 1000 * LEASE)
-        assert store.lost(10, now=NOW + 1000 * LEASE).lost == []
+        assert store.rescue(10, now=NOW + 1000 * LEASE).lost == []
 
     def test_reaping_tells_how_long_until_the_next_lease_runs_out(self, store: Store) -> None:
-        assert store.lost(10, now=NOW) == Reaped([], None)
+        assert store.rescue(10, now=NOW) == RescueResult([], None)
         join(store, lease=MINUTE)
         join(store, lease=SECOND)
-        assert store.lost(10, now=NOW) == Reaped([], SECOND)
-        assert store.lost(10, now=NOW + SECOND) == Reaped([], MINUTE - SECOND)
-        assert store.lost(10, now=NOW + MINUTE) == Reaped([], None)
+        assert store.rescue(10, now=NOW) == RescueResult([], SECOND)
+        assert store.rescue(10, now=NOW + SECOND) == RescueResult([], MINUTE - SECOND)
+        assert store.rescue(10, now=NOW + MINUTE) == RescueResult([], None)
 
     def test_reaping_takes_no_more_than_its_limit_and_comes_back_for_the_rest(self, store: Store) -> None:
         workers = [join(store), join(store)]
         held = [running(store, worker).id for worker in workers for _ in range(5)]
         taken: list[str] = []
         for expected in (4, 4):
-            reaped = store.lost(4, now=EXPIRY)
-            assert len(reaped.lost) == expected
-            assert reaped.next_in == 0
-            taken += ids_of(reaped.lost)
-        reaped = store.lost(4, now=EXPIRY)
-        assert (len(reaped.lost), reaped.next_in) == (2, None)
-        assert sorted(taken + ids_of(reaped.lost)) == sorted(held)
+            rescued = store.rescue(4, now=EXPIRY)
+            assert len(rescued.lost) == expected
+            assert rescued.next_in == 0
+            taken += ids_of(rescued.lost)
+        rescued = store.rescue(4, now=EXPIRY)
+        assert (len(rescued.lost), rescued.next_in) == (2, None)
+        assert sorted(taken + ids_of(rescued.lost)) == sorted(held)
         assert store.workers() == []
 
     def test_a_lease_that_is_ended_early_loses_the_jobs_at_once_and_their_attempts_count(self, store: Store) -> None:
@@ -197,7 +197,7 @@ class Leases:
         job, other = running(store, crashed), running(store, living)
         store.expire(crashed, now=NOW + 2)
         store.expire("nobody", now=NOW + 2)
-        (lost,) = store.lost(10, now=NOW + 2).lost
+        (lost,) = store.rescue(10, now=NOW + 2).lost
         assert (lost.id, lost.worker, lost.state) == (job.id, crashed, State.QUEUED)
         assert row(store, job.id).attempt == 1
         assert state(store, other.id) is State.RUNNING
@@ -206,20 +206,20 @@ class Leases:
     def test_ending_an_expired_lease_does_not_extend_it(self, store: Store) -> None:
         running(store, worker := join(store))
         store.expire(worker, now=EXPIRY + MINUTE)
-        assert len(store.lost(10, now=EXPIRY).lost) == 1
+        assert len(store.rescue(10, now=EXPIRY).lost) == 1
 
     def test_only_the_jobs_of_the_dead_worker_are_lost(self, store: Store) -> None:
         dead, alive = join(store), join(store)
         gone, kept = running(store, dead), running(store, alive)
         store.heartbeat(alive, [], now=EXPIRY - 1)
-        assert ids_of(store.lost(10, now=EXPIRY).lost) == [gone.id]
+        assert ids_of(store.rescue(10, now=EXPIRY).lost) == [gone.id]
         assert [seen.id for seen in store.workers()] == [alive]
         assert (row(store, kept.id).state, row(store, kept.id).worker) == (State.RUNNING, alive)
 
     def test_a_reaped_worker_changes_nothing_any_more(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        store.lost(10, now=EXPIRY)
+        store.rescue(10, now=EXPIRY)
         before = row(store, claimed.id)
         assert not store.heartbeat(worker, [Report(claimed.id, 1, "1")], now=EXPIRY).alive
         assert not finish(store, worker, claimed, Succeeded(), now=EXPIRY)
@@ -234,13 +234,13 @@ class Leases:
         for result in range(3):
             now = NOW + result * LEASE
             assert ids(claim(store, join(store, now=now), 1, now=now)) == [id]
-            states += [lost.state for lost in store.lost(10, now=now + LEASE).lost]
+            states += [lost.state for lost in store.rescue(10, now=now + LEASE).lost]
         assert states == [State.QUEUED, State.QUEUED, State.FAILED]
         assert ids(claim(store, join(store, now=now + LEASE), now=now + LEASE)) == [harmless]
 
     def test_a_retry_after_losses_starts_the_attempts_afresh(self, store: Store) -> None:
         claimed = running(store, join(store), max_attempts=1)
-        store.lost(10, now=EXPIRY)
+        store.rescue(10, now=EXPIRY)
         change(store, Transition.RETRY, claimed.id, now=EXPIRY)
         (again,) = claim(store, join(store, now=EXPIRY), now=EXPIRY)
         assert (again.attempt, again.max_attempts) == (1, 1)

@@ -149,7 +149,7 @@ class Outcomes:
     def test_an_attempt_that_was_taken_over_changes_nothing(self, store: Store, outcome: str) -> None:
         stale = join(store)
         claimed = running(store, stale, key="k")
-        store.lost(10, now=NOW + LEASE)
+        store.rescue(10, now=NOW + LEASE)
         fresh = join(store, now=NOW + LEASE)
         (taken,) = claim(store, fresh, now=NOW + LEASE)
         before = row(store, claimed.id)

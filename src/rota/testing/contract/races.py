@@ -112,10 +112,10 @@ class Races:
             def done(clone: Store, worker: str = worker, claims: Sequence[Completion] = _succeeded(claims)) -> set[str]:
                 return {id for end in claims for id in clone.finish(worker, [end], now=EXPIRY).counted}
 
-            def reaped(clone: Store) -> set[str]:
-                return {lost.id for _ in range(10) for lost in clone.lost(3, now=EXPIRY).lost}
+            def rescued(clone: Store) -> set[str]:
+                return {lost.id for _ in range(10) for lost in clone.rescue(3, now=EXPIRY).lost}
 
-            finished, lost = concurrently(store, [done, reaped])
+            finished, lost = concurrently(store, [done, rescued])
             assert finished | lost == set(ids(claims))
             assert not finished & lost
             assert {each.id for each in store.get(ids(claims)) if each.state is State.SUCCEEDED} == finished
@@ -152,10 +152,10 @@ class Races:
             worker = join(store)
             put(store, *(new(max_attempts=1) for _ in range(10)))
             claims = claim(store, worker)
-            reaped = concurrently(store, [lambda clone: [lost.id for lost in clone.lost(10, now=EXPIRY).lost]] * 3)
-            taken = [id for each in reaped for id in each]
+            rescued = concurrently(store, [lambda clone: [lost.id for lost in clone.rescue(10, now=EXPIRY).lost]] * 3)
+            taken = [id for each in rescued for id in each]
             assert len(taken) == len(set(taken))
-            taken += [lost.id for lost in store.lost(10, now=EXPIRY).lost]
+            taken += [lost.id for lost in store.rescue(10, now=EXPIRY).lost]
             assert sorted(taken) == sorted(ids(claims))
             assert all(len(store.attempts(id)) == 1 for id in taken)
 
@@ -233,7 +233,7 @@ class Races:
         def tidy(clone: Store) -> None:
             for _ in range(ROUNDS):
                 clone.promote(100, now=NOW + SECOND)
-                clone.lost(100, now=NOW)
+                clone.rescue(100, now=NOW)
                 put(clone, *(new(key=f"k{n}") for n in range(0, 60, 7)))
 
         concurrently(store, [cancel, retry, work, work, tidy])

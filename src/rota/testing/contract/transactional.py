@@ -55,7 +55,7 @@ class TransactionalCompletion:
     def test_a_job_that_was_lost_had_no_success_whatever_came_of_it_since(self, store: Store, since: str) -> None:
         stale = join(store)
         claimed = running(store, stale)
-        store.lost(10, now=NOW + LEASE)
+        store.rescue(10, now=NOW + LEASE)
         fresh = join(store, now=NOW + LEASE)
         (taken,) = claim(store, fresh, now=NOW + LEASE)
         if since != "claimed":
@@ -78,7 +78,7 @@ class TransactionalCompletion:
     def test_completing_an_attempt_that_was_taken_over_changes_nothing(self, store: Store, outcome: str) -> None:
         stale = join(store)
         claimed = running(store, stale)
-        store.lost(10, now=NOW + LEASE)
+        store.rescue(10, now=NOW + LEASE)
         fresh = join(store, now=NOW + LEASE)
         (taken,) = claim(store, fresh, now=NOW + LEASE)
         before = row(store, claimed.id)

@@ -61,9 +61,9 @@ class Workers:
 
     def test_a_worker_whose_lease_ran_out_is_seen_until_it_is_reaped(self, store: Store) -> None:
         worker = join(store)
-        store.lost(10, now=NOW + LEASE - 1)
+        store.rescue(10, now=NOW + LEASE - 1)
         assert [seen.id for seen in store.workers()] == [worker]
-        store.lost(10, now=NOW + LEASE)
+        store.rescue(10, now=NOW + LEASE)
         assert store.workers() == []
 
     def test_workers_of_one_name_on_one_host_are_two(self, store: Store) -> None:

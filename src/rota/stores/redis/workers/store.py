@@ -8,7 +8,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
-from rota.model import HeartbeatResult, Reaped, Report, Start, StartResult, WorkerRow
+from rota.model import HeartbeatResult, Report, RescueResult, Start, StartResult, WorkerRow
 from rota.stores.redis import acl, records
 from rota.stores.redis import migrate as redis_migrate
 from rota.stores.redis.client import MAX_PER_SCRIPT, batched
@@ -82,7 +82,7 @@ class RedisWorkers(RedisFeature):
     def workers(self) -> list[WorkerRow]:
         return records.workers(self._ready().run("workers"))
 
-    def lost(self, limit: int, now: Micros | None = None) -> Reaped:
+    def rescue(self, limit: int, now: Micros | None = None) -> RescueResult:
         return records.rescued(self._ready().run("rescue", min(limit, MAX_PER_SCRIPT), now=now))
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:

@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError
-from rota.model import HeartbeatResult, Lost, Reaped, Report, Start, StartResult, WorkerRow
+from rota.model import HeartbeatResult, Lost, Report, RescueResult, Start, StartResult, WorkerRow
 from rota.rules import dependencies
 from rota.stores.base.dialect import Call
 from rota.stores.sql import migrate, rows, transitions
@@ -85,14 +85,14 @@ class SqlWorkers(SqlFeature):
         known = [rows.worker(row) for row in self._database.read("workers", {})]
         return [replace(worker, asleep=True) if worker.id in asleep else worker for worker in known]
 
-    def lost(self, limit: int, now: Micros | None = None) -> Reaped:
+    def rescue(self, limit: int, now: Micros | None = None) -> RescueResult:
         rescued: list[Lost] = []
         lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
         if lease_until is not None and lease_until <= current_time:
             rescued = self._database.rescue(lambda run: transitions.rescue(run, limit, now))
             settle_if_pending(self._database, now)
             lease_until, current_time = self._database.read("next_lease", {"now": now})[0]
-        return Reaped(rescued, None if lease_until is None else max(0, lease_until - current_time))
+        return RescueResult(rescued, None if lease_until is None else max(0, lease_until - current_time))
 
     def reconcile(self, worker: str, in_hand: Sequence[str], now: Micros | None = None) -> int:
         return self._database.transaction(lambda run: transitions.reconcile(run, worker, in_hand, now))

@@ -46,12 +46,12 @@ def _changed(transition: Transition, **options: int) -> Callable[[Store], None]:
 
 def _lost_on_its_last_attempt(store: Store) -> None:
     running(store, join(store), key="k", max_attempts=1)
-    assert [lost.state for lost in store.lost(10, now=NOW + LEASE).lost] == [State.FAILED]
+    assert [lost.state for lost in store.rescue(10, now=NOW + LEASE).lost] == [State.FAILED]
 
 
 def _cancelled_while_running_and_lost(store: Store) -> None:
     change(store, Transition.CANCEL, running(store, join(store), key="k").id)
-    assert [lost.state for lost in store.lost(10, now=NOW + LEASE).lost] == [State.CANCELLED]
+    assert [lost.state for lost in store.rescue(10, now=NOW + LEASE).lost] == [State.CANCELLED]
 
 
 def _finished_and_pruned(store: Store) -> None:
@@ -189,7 +189,7 @@ class Keys:
         if leaves:
             store.leave(worker, now=NOW)
         else:
-            store.lost(10, now=NOW + LEASE)
+            store.rescue(10, now=NOW + LEASE)
         assert {claimed.id for claimed in claim(store, join(store, now=NOW + LEASE), now=NOW + LEASE)} == {first.id, second}
 
     @pytest.mark.parametrize("scenario", ["succeeded", "failed", "cancelled"])

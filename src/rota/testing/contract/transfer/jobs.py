@@ -304,9 +304,9 @@ class Transfers:
         lost = worker_row()
         again, last = (exported(State.RUNNING, worker=lost.id, max_attempts=most, cancelling=False) for most in (5, 2))
         load(store, again, last)
-        assert store.lost(10, now=NOW).lost == []
+        assert store.rescue(10, now=NOW).lost == []
         store.join(lost, now=NOW - LEASE)
-        assert {each.id: each.state for each in store.lost(10, now=NOW).lost} == {
+        assert {each.id: each.state for each in store.rescue(10, now=NOW).lost} == {
             again.job.id: State.QUEUED,
             last.job.id: State.FAILED,
         }
@@ -327,7 +327,7 @@ class Transfers:
         assert admit_all(store, worker, limits) == []
         assert state(store, waiting.id) is State.HELD
         store.join(lost, now=NOW - LEASE)
-        assert len(store.lost(10, now=NOW).lost) == 1
+        assert len(store.rescue(10, now=NOW).lost) == 1
         assert ids(admit_all(store, worker, limits)) == [waiting.id]
 
     def test_held_jobs_are_held_until_a_claim_finds_room(self, store: Store) -> None:

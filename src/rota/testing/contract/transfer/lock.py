@@ -44,7 +44,7 @@ CHANGES: dict[str, Callable[[Store, str, str], object]] = {
     "a join": lambda store, id, worker: join(store),
     "a heartbeat": lambda store, id, worker: store.heartbeat(worker, [], now=NOW),
     "a leave": lambda store, id, worker: store.leave(worker, now=NOW),
-    "a reaping": lambda store, id, worker: store.lost(10, now=NOW + LEASE),
+    "a reaping": lambda store, id, worker: store.rescue(10, now=NOW + LEASE),
     "a pruning": lambda store, id, worker: store.prune({State.SUCCEEDED: 0}, 10, now=NOW + 1),
     "a pause": lambda store, id, worker: store.pause("default", now=NOW),
     "a resume": lambda store, id, worker: store.resume("paused", now=NOW),
