@@ -53,7 +53,7 @@ def deleted(keys: Redis, ids: list[str]) -> int:
     return int(keys.delete(*("{rota}:job:" + id.replace("-", "") for id in ids)))
 
 
-def mend(app: Rota) -> None:
+def run_repair(app: Rota) -> None:
     """What workers do once a minute."""
     app.store.prune({}, 1)
 
@@ -110,7 +110,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     found = account(app, left, fleet.execution_log)
     assert (found.states, found.repeated) == ({State.SUCCEEDED: len(left)}, {})
 
-    mend(app)
+    run_repair(app)
     assert numbers(app) == there(app)
     assert {state for _, _, state in numbers(app)} == {State.SUCCEEDED}
     assert app.limits() == []
@@ -140,10 +140,10 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
         keys.delete(f"{{rota}}:{name}")
     go.touch()
     ids = ids_of([long, *jobs, *late, *keyed])
-    eventually(lambda: mend(app) or all_final(app, ids), within=PATIENCE)
+    eventually(lambda: run_repair(app) or all_final(app, ids), within=PATIENCE)
     done = account(app, ids, fleet.execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(ids)}
-    eventually(lambda: mend(app) or numbers(app) == there(app))
+    eventually(lambda: run_repair(app) or numbers(app) == there(app))
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: len(app.workers()) == 2)
     assert ended(workers)
@@ -163,10 +163,10 @@ def test_a_limit_recovers_after_its_keys_are_deleted_under_load(
     eventually(lambda: starts(fleet.execution_log) > 20, within=PATIENCE)
     eventually(lambda: keys.delete(f"{{rota}}:{name}"))
     go.touch()
-    eventually(lambda: mend(app) or all_final(app, ids_of(jobs)), within=PATIENCE)
+    eventually(lambda: run_repair(app) or all_final(app, ids_of(jobs)), within=PATIENCE)
     done = account(app, ids_of(jobs), fleet.execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(jobs)}, {})
-    mend(app)
+    run_repair(app)
     assert app.limits() == []
     assert numbers(app) == there(app)
     assert ended(workers)
@@ -191,7 +191,7 @@ def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_
     go.touch()
     for queue in ("default", "other"):
         assert app.named("quick").using(queue=queue).enqueue().wait(PATIENCE).status is State.SUCCEEDED
-    mend(app)
+    run_repair(app)
     assert numbers(app) == there(app)
     assert ended([busy, asleep])
     assert "Traceback" not in fleet.logs()

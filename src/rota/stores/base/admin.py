@@ -133,7 +133,7 @@ class JobAdmin(Protocol):
         """Return a warning if a trial write finds the disk full. Only health checks call this: it costs more than `vitals`."""
         return None
 
-    def mend(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
+    def repair(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
         """Check for missing data and repair the store in small steps, yielding the progress after each.
 
         Yields nothing if a quick check finds nothing missing, or if the store cannot lose a part of its data. Other clients

@@ -29,7 +29,7 @@ def job_key(id: str) -> str:
     return "{rota}:job:" + id.replace("-", "")
 
 
-def mend(store: Store, now: int = NOW) -> None:
+def run_repair(store: Store, now: int = NOW) -> None:
     store.prune({}, 1, now=now)
 
 
@@ -84,13 +84,13 @@ def ask_all(worker: str, limit: int = 5) -> ClaimRequest:
 
 def all_of_it(store: Store, now: int = NOW) -> list[RepairProgress]:
     """What is told on the way where all is put right at once."""
-    with closing(store.mend(now)) as steps:
+    with closing(store.repair(now)) as steps:
         return list(steps)
 
 
 def some_of_it(store: Store, steps: int, now: int = NOW) -> list[RepairProgress]:
     """The same of so many steps, after which it is left off."""
-    with closing(store.mend(now)) as all_steps:
+    with closing(store.repair(now)) as all_steps:
         return list(islice(all_steps, steps))
 
 

@@ -18,9 +18,9 @@ from stores.redis.repair.damage import (
     everything,
     found,
     job_key,
-    mend,
     mixed,
     numbers,
+    run_repair,
     told,
 )
 from support.redis_servers import RedisServer
@@ -31,7 +31,7 @@ pytestmark = pytest.mark.slow
 def test_a_store_in_which_nothing_is_missing_is_left_as_it_is(server: RedisServer, store: Store, keys: Redis) -> None:
     mixed(store)
     before = everything(server)
-    mend(store)
+    run_repair(store)
     assert everything(server) == before
     assert told(store) == []
     assert not keys.exists("{rota}:damage")
@@ -61,7 +61,7 @@ def test_all_that_goes_through_jobs_goes_on_where_a_hundred_keys_are_gone(store:
     store.leave(worker, now=NOW)
     store.prune(dict.fromkeys((State.SUCCEEDED, State.FAILED, State.CANCELLED), 0), 1_000, now=NOW + DAY)
     for _ in range(3):
-        mend(store, NOW + DAY)
+        run_repair(store, NOW + DAY)
     assert numbers(store) == found(store)
 
 
@@ -104,7 +104,7 @@ def test_a_success_of_a_plain_job_whose_key_was_deleted_is_kept_whole(store: Sto
     keys.delete(job_key(job.id))
     assert store.finish(worker, [Completion(job.id, 1, Succeeded("7"))], now=NOW).counted == {job.id}
     assert state(store, job.id) is State.SUCCEEDED
-    mend(store)
+    run_repair(store)
     assert numbers(store) == found(store) == {("default", "tests.task", "succeeded"): 1}
 
 

@@ -12,7 +12,7 @@ from rota.model import Filter, RepairPhase, RepairProgress
 from rota.stores.base import Store
 from rota.stores.redis import repair
 from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued
-from stores.redis.repair.damage import DAY, all_of_it, clone_of, job_key, mend, mixed, numbers, told
+from stores.redis.repair.damage import DAY, all_of_it, clone_of, job_key, mixed, numbers, run_repair, told
 from support.redis_servers import RedisServer
 
 pytestmark = pytest.mark.slow
@@ -24,9 +24,9 @@ def test_a_repair_is_reported_for_a_day(store: Store, keys: Redis) -> None:
     keys.delete(job_key(jobs[0]))
     assert ids(claim(store, join(store, now=now), now=now)) == jobs[1:]
     assert "a worker repairs the rest within minutes" in told(store)[0]
-    mend(store, now)
+    run_repair(store, now)
     assert "were recovered, and the rest was repaired" in told(store)[0]
-    mend(store, now + DAY + 1)
+    run_repair(store, now + DAY + 1)
     assert told(store) == []
     assert not keys.exists("{rota}:damage")
 
@@ -48,12 +48,12 @@ def test_each_step_reports_how_far_it_is(store: Store, keys: Redis, small_steps:
 def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
-    with closing(store.mend(NOW)) as steps, closing(clone_of(server)) as other:
+    with closing(store.repair(NOW)) as steps, closing(clone_of(server)) as other:
         next(steps)
         for at_it in (other, store):  # within a process as well
             assert all_of_it(at_it, NOW + SECOND) == [RepairProgress(by_another=True)]
-        mend(store)
-        mend(other)
+        run_repair(store)
+        run_repair(other)
         assert numbers(store) == {}
         assert list(steps)[-1].done
     assert sum(numbers(store).values()) == 60
@@ -65,7 +65,7 @@ def test_a_stalled_repair_yields_to_the_one_that_took_over(
     monkeypatch.setattr(repair, "_STEPS_PER_CALL", 2)
     put(store, *(new() for _ in range(60)))
     keys.delete("{rota}:counts")
-    with closing(store.mend(NOW)) as steps:
+    with closing(store.repair(NOW)) as steps:
         next(steps)
         keys.hset("{rota}:damage", mapping={"mender": "another", "seen": NOW})
         assert list(steps)[1:] == [RepairProgress(by_another=True)]

@@ -84,7 +84,7 @@ class Repair:
             self._lock.release()
 
     def run_to_end(self, now: Micros | None) -> Generator[RepairProgress, None, None]:
-        """Check for damage and repair all of it. This implements `Store.mend`."""
+        """Check for damage and repair all of it. This implements `Store.repair`."""
         if not self._lock.acquire(blocking=False):
             yield RepairProgress(by_another=True)
             return

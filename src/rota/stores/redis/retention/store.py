@@ -39,7 +39,7 @@ class RedisRetention(RedisFeature):
             self._repair.advance(now)
         return deleted
 
-    def mend(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
+    def repair(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:
         self._ready()
         return self._repair.run_to_end(now)
 
