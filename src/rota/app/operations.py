@@ -687,7 +687,7 @@ class Operations:
         if self._lazy_store.is_open:
             return True
         with self._lazy_store.borrow() as store:
-            return store.there()
+            return store.exists()
 
     astore_exists = async_variant(store_exists)
 

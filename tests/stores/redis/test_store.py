@@ -158,20 +158,20 @@ def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: Redi
         for refused in (other.open, other.migrate, other.pending):
             with pytest.raises(SchemaMismatch, match=r"requires layout version 99, .* supports up to \d; install a newer Rota"):
                 refused()
-        assert other.there()
+        assert other.exists()
     with pytest.raises(SchemaMismatch, match="install a newer Rota"):
         store.heartbeat(worker, [], now=NOW)
 
 
 def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, keys: Redis) -> None:
     with closing(open_store(server.url(), migrate=False)) as store:
-        assert not store.there()
+        assert not store.exists()
         assert [each.name for each in store.pending()] == ["0001_layout"]
         with pytest.raises(SchemaMismatch, match="run `rota migrate`"):
             store.open()
         assert left(keys) == set()
         assert store.migrate() == ["0001_layout"]
-        assert store.there()
+        assert store.exists()
         store.open()
 
 

@@ -282,10 +282,10 @@ def test_a_migration_reports_what_it_ran_also_where_opening_ran_it(path: Path) -
 
 def test_checking_whether_the_file_exists_does_not_create_it(path: Path) -> None:
     store = open_store(f"sqlite:///{path}")
-    assert not store.there()
+    assert not store.exists()
     assert not path.exists()
     store.open()
-    assert store.there()
+    assert store.exists()
     store.close()
 
 

@@ -84,7 +84,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "expire": lambda store, id: store.expire("v"),
     "leave": lambda store, id: store.leave("v"),
     "pending": lambda store, id: store.pending(),
-    "there": lambda store, id: store.there(),
+    "exists": lambda store, id: store.exists(),
     "schema": lambda store, id: store.schema(),
     "migrate": lambda store, id: store.migrate(),
     "a line": lambda store, id: store.line().close(),

@@ -46,7 +46,7 @@ class Lifecycle(Capable, Protocol):
         """
 
     @abstractmethod
-    def there(self) -> bool:
+    def exists(self) -> bool:
         """Return whether the tables exist, without creating anything."""
 
     @abstractmethod

@@ -30,7 +30,7 @@ class Lifetime:
         assert store.migrate() == []
 
     def test_an_open_store_is_there(self, store: Store) -> None:
-        assert store.there()
+        assert store.exists()
 
     def test_a_closed_store_opens_again_when_it_is_used(self, store: Store) -> None:
         store.close()
