@@ -192,7 +192,7 @@ def test_subscribers_find_out_that_the_slot_has_moved(cluster: RedisCluster, pre
     with (
         closing(open_store(url)) as store,
         closing(Wakeup()) as wakeup,
-        closing(store.line()) as channel,
+        closing(store.open_channel()) as channel,
         closing(RedisWatch(store._client)) as watch,
     ):
         watch.add([store.insert([new()])[0].id])
@@ -225,7 +225,7 @@ def test_a_job_is_not_delivered_to_a_worker_that_listens_on_another_node(
     with closing(open_store(f"{scheme}://{HOST}:{primary.port}?prefix={prefix}")) as store, closing(Wakeup()) as wakeup:
         worker = join(store)
         store.rest(worker, True)
-        with closing(store.line()) as channel:
+        with closing(store.open_channel()) as channel:
             channel.wait(0, wakeup, ClaimRequest(worker, ("default",), 1))  # makes an offer
         eventually(lambda: not primary.info("clients")["pubsub_clients"])
         with replica.client(protocol=2, decode_responses=False) as client:

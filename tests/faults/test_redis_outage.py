@@ -243,13 +243,13 @@ def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_l
 def test_a_round_trip_without_a_reply_times_out_like_any_other_call(disposable_redis: RedisServer) -> None:
     with closing(open_store(disposable_redis.url(), reply_timeout=0.5)) as store:
         worker = eventually(lambda: join(store))  # a busy machine can exceed the timeout too
-        with closing(eventually(store.line)) as line:
+        with closing(eventually(store.open_channel)) as channel:
             disposable_redis.pause()
-            line.post(worker, [], ClaimRequest(worker, ("default",), 1))
+            channel.post(worker, [], ClaimRequest(worker, ("default",), 1))
 
             def given_up() -> bool:
                 try:
-                    assert line.answered() is None
+                    assert channel.answered() is None
                 except StoreUnavailable as error:
                     return "no reply to a worker request within 0.5 s" in str(error)
                 return False

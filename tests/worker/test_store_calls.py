@@ -21,7 +21,7 @@ from support.workers import working
 
 pytestmark = pytest.mark.slow
 
-ONCE = ["declare", "join", "clone", "line", "rest", "reconcile", "leave", "heartbeat"]
+ONCE = ["declare", "join", "clone", "open_channel", "rest", "reconcile", "leave", "heartbeat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "rescue", *ONCE]
 CASES = [
@@ -34,7 +34,7 @@ CASES = [
     # What keeps a worker from starting for another reason than the store's absence ends it.
     if not (operation in ("declare", "join", "clone") and error is RuntimeError)
     # Nobody would be left to close what was made.
-    if not (operation in ("line", "clone") and after)
+    if not (operation in ("open_channel", "clone") and after)
 ]
 """A kind of store, an operation, the error that it meets, and whether only when it was done."""
 
@@ -49,8 +49,8 @@ class Faulty:
     def clone(self) -> Faulty:
         return Faulty(self._plan.call("clone", self._store.clone)(), self._plan)
 
-    def line(self) -> Faulty:
-        return Faulty(self._plan.call("line", self._store.line)(), self._plan)  # type: ignore[arg-type]
+    def open_channel(self) -> Faulty:
+        return Faulty(self._plan.call("open_channel", self._store.open_channel)(), self._plan)  # type: ignore[arg-type]
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._store, name)
@@ -131,8 +131,8 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
         def clone(self) -> Picky:
             return Picky(self._store.clone(), self._plan)
 
-        def line(self) -> Picky:
-            return Picky(self._store.line(), self._plan)  # type: ignore[arg-type]
+        def open_channel(self) -> Picky:
+            return Picky(self._store.open_channel(), self._plan)  # type: ignore[arg-type]
 
         def post(self, worker: str, ends: Any, *rest: Any) -> Any:
             self._bad = any(getattr(end.outcome, "result", None) == "7" for end in ends)
@@ -173,9 +173,9 @@ class Away(Faulty):
     def clone(self) -> Away:
         return Away(self._store.clone(), self._gone, self._refused)
 
-    def line(self) -> Away:
+    def open_channel(self) -> Away:
         self._refuse_if_gone()
-        return Away(self._store.line(), self._gone, self._refused)  # type: ignore[arg-type]
+        return Away(self._store.open_channel(), self._gone, self._refused)  # type: ignore[arg-type]
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._store, name)

@@ -131,7 +131,7 @@ def test_a_pause_releases_the_waiting_jobs(parts, pause):
 def test_a_new_channel_makes_a_claim_due(parts):
     worker = parts()
     worker.poller.should_claim = False
-    dispatcher_of(worker).use_channel(worker.link.line())
+    dispatcher_of(worker).use_channel(worker.link.open_channel())
     assert worker.poller.should_claim
 
 
@@ -164,7 +164,7 @@ def test_a_waiting_job_is_released_within_two_checks_after_its_limit_has_shrunk(
 def test_a_claim_that_ran_after_its_connection_was_lost_is_released_five_seconds_later(parts):
     worker = parts()
     worker.hold()
-    delay_once(worker, ("line", "requests"), None)
+    delay_once(worker, ("open_channel", "requests"), None)
     dispatch(worker, 1)
     worker.registration.renewed_at = math.inf
     [orphan] = worker.claim()
@@ -266,7 +266,7 @@ def test_a_job_that_has_waited_half_a_second_for_a_slot_is_released(parts):
 def test_a_due_reconciliation_holds_back_further_requests(parts, monkeypatch):
     worker, posted, post = parts(slots=2), [], Channel.post
     worker.link.ahead, attempts = 2, worker.hold(2)
-    delay_once(worker, ("line", "requests"), None)  # it reconciles now, and again after five seconds
+    delay_once(worker, ("open_channel", "requests"), None)  # it reconciles now, and again after five seconds
     dispatch(worker, 0.5)
     worker.registration.renewed_at = math.inf
     worker.sleep(4.4)

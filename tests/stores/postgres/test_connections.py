@@ -130,13 +130,13 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(
 
 
 def test_a_line_that_lost_its_connection_reports_it(store: Store, postgres_server: PostgresServer) -> None:
-    line = store.line()
+    channel = store.open_channel()
     postgres_server.terminate_backends()
     with pytest.raises(StoreUnavailable):  # the server's last words may come first, and its silence with the next wait
         for _ in range(2):
-            notified(line, 5)
-    line.close()
-    again = store.line()
+            notified(channel, 5)
+    channel.close()
+    again = store.open_channel()
     store.rest(worker(store), True)
     store.insert([job()])
     assert notified(again, 5)

@@ -154,9 +154,9 @@ def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: P
 def test_a_worker_whose_connection_may_not_idle_reports_why(url: str) -> None:
     """The server says it before it goes away, while the worker sleeps."""
     told = pytest.raises(StoreUnavailable, match=r"closed an idle connection .*set idle_session_timeout to 0")
-    with closing(slow(url, "idle_session_timeout=3000")) as store, told, closing(store.line()) as line:
+    with closing(slow(url, "idle_session_timeout=3000")) as store, told, closing(store.open_channel()) as channel:
         for _ in range(2):
-            notified(line, 5)
+            notified(channel, 5)
 
 
 def test_transactions_that_postgres_ends_easily_are_warned_of(url: str) -> None:

@@ -42,7 +42,7 @@ class Fleet:
         queries = self.store._database._queries
         self._names: dict[str, int | str] = {queries.channel: "all"}
         for number, worker in enumerate(self.workers):
-            worker.line().close()
+            worker.open_channel().close()
             worker.join(worker_row(id=str(number), lease=3600 * SECOND, queues=["default"] if number else ["first"]))
             worker.rest_until_needed(str(number), POLL)
             self._names[str(worker._database.idle_channel)] = number
@@ -318,7 +318,7 @@ def test_a_listen_url_of_a_transaction_pooler_is_reported(
     with (
         running_pgbouncer(postgres_server.directory, default_pool_size=1) as pooler,
         closing(open_store(url, listen_url=pooler.url())) as store,
-        closing(store.line()) as channel,
+        closing(store.open_channel()) as channel,
         psycopg.connect(pooler.url()) as other,
     ):
         assert not channel.wakes_one
@@ -333,14 +333,14 @@ def test_a_listen_url_of_another_database_is_refused(postgres_server: PostgresSe
         closing(open_store(url, listen_url=other)) as store,
         pytest.raises(ConfigError, match=r"listen_url.*template1") as caught,
     ):
-        store.line()
+        store.open_channel()
     assert "s3cret" not in str(caught.value)
 
 
 def test_a_framework_does_not_override_listen_url(postgres_server: PostgresServer, url: str) -> None:
     store = open_store(url, listen_url=postgres_server.url("template1"), _parameters=lambda: {"dbname": "postgres"})
     with closing(store), pytest.raises(ConfigError, match="template1"):
-        store.line()
+        store.open_channel()
 
 
 def test_a_listen_url_in_the_url_is_not_shown() -> None:

@@ -310,7 +310,7 @@ def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> Non
 
 @pytest.mark.slow
 def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
-    rig.store.line().close()
+    rig.store.open_channel().close()
     rig.store.rest(rig.worker, True)
     rig.other.execute("do $$ begin for n in 1..1000 loop update rota_workers set lease_until = n; end loop; end $$")
     rig.store.heartbeat(rig.worker, [])

@@ -53,26 +53,26 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 class Frozen:
     """A worker that runs one job, has asked for a heavy one, and does not read the answer."""
 
-    def __init__(self, store: Store, line: WorkerChannel, url: str) -> None:
-        self.id, self.line = worker(store), line
+    def __init__(self, store: Store, channel: WorkerChannel, url: str) -> None:
+        self.id, self.channel = worker(store), channel
         self.running, self.heavy = new_id(), new_id()
         store.insert([NewJob(self.running, "t", "q", "[]"), NewJob(self.heavy, "t", "q", HEAVY)])
         store.claim(ClaimRequest(self.id, ("q",), 1))
-        line.post(self.id, [], ClaimRequest(self.id, ("q",), 1))
+        channel.post(self.id, [], ClaimRequest(self.id, ("q",), 1))
         with psycopg.connect(url.partition("&pooler")[0], autocommit=True) as admin:
             eventually(lambda: admin.execute("select 1 from pg_stat_activity where wait_event = 'ClientWrite'").fetchall())
 
     def go_on(self) -> FinishResult:
-        with closing(Wakeup()) as bell:
-            while (turn := self.line.answered()) is None:
-                self.line.wait(1.0, bell)
+        with closing(Wakeup()) as wakeup:
+            while (turn := self.channel.answered()) is None:
+                self.channel.wait(1.0, wakeup)
         return turn
 
 
 @pytest.fixture
 def frozen(store: Store, url: str) -> Iterator[Frozen]:
-    with closing(store.line()) as line:
-        yield Frozen(store, line, url)
+    with closing(store.open_channel()) as channel:
+        yield Frozen(store, channel, url)
 
 
 @pytest.mark.timeout(600)  # PgBouncer may have to be fetched
@@ -94,9 +94,9 @@ def test_it_is_cut_off_where_its_user_takes_on_another_role(postgres_server: Pos
     with (
         postgres_server.database() as url,
         closing(open_store(f"{url}&options=-c%20role%3Dpg_database_owner")) as store,
-        closing(store.line()) as line,
+        closing(store.open_channel()) as channel,
     ):
-        frozen = Frozen(store, line, url)
+        frozen = Frozen(store, channel, url)
         store.expire(frozen.id)
         assert [job.id for job in eventually(lambda: store.rescue(10).lost)] == [frozen.running]
 

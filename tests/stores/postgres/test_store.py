@@ -130,29 +130,29 @@ def test_finishing_and_claiming_is_one_round_trip(store: Store) -> None:
 
 def test_two_schemas_do_not_wake_each_other(postgres_server: PostgresServer, store: Store) -> None:
     store.rest(worker(store), True)
-    line = store.line()
+    channel = store.open_channel()
     with postgres_server.tables() as other_url:
         other = open_store(other_url)
         other.rest(worker(other), True)
         other.insert([job()])
         other.close()
-    assert not notified(line, 0.2)
+    assert not notified(channel, 0.2)
     store.insert([job()])
-    assert notified(line, 5)
-    line.close()
+    assert notified(channel, 5)
+    channel.close()
 
 
 def test_no_one_is_notified_while_no_one_sleeps(store: Store) -> None:
     me = worker(store)
-    line = store.line()
+    channel = store.open_channel()
     store.insert([job()])
     store.insert([job() for _ in range(10)])
     store.insert([job() for _ in range(500)])
-    assert not notified(line, 0.2)
+    assert not notified(channel, 0.2)
     store.rest(me, True)
     store.insert([job() for _ in range(500)])
-    assert notified(line, 5)
-    line.close()
+    assert notified(channel, 5)
+    channel.close()
 
 
 def test_a_commit_that_the_server_refuses_is_reported_as_such(store: Store) -> None:

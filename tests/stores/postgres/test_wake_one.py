@@ -44,7 +44,7 @@ def idle(store: Store) -> Iterator[Idle]:
 
         def add(own_channel: bool = True, **fields: Any) -> WorkerChannel:
             clone = stack.enter_context(closing(store.clone()))
-            channel = stack.enter_context(closing(clone.line()))
+            channel = stack.enter_context(closing(clone.open_channel()))
             row = worker_row(lease=3600 * SECOND, **fields)
             clone.join(row)
             (clone if own_channel else store).rest(row.id, True)

@@ -47,11 +47,11 @@ def sleeper(store: Store) -> str:
 
 
 def offer(
-    line: WorkerChannel, worker: str, queues: tuple[str, ...] = ("default",), limit: int = 5, within: float = AWHILE
+    channel: WorkerChannel, worker: str, queues: tuple[str, ...] = ("default",), limit: int = 5, within: float = AWHILE
 ) -> bool:
     """Fall asleep with a claim ready, for a moment; says whether something rang."""
-    with closing(Wakeup()) as bell:
-        return line.wait(within, bell, ClaimRequest(worker, queues, limit))
+    with closing(Wakeup()) as wakeup:
+        return channel.wait(within, wakeup, ClaimRequest(worker, queues, limit))
 
 
 def queued_now(store: Store) -> str:
@@ -64,8 +64,8 @@ def queued_now(store: Store) -> str:
 def test_a_job_with_a_limit_is_not_delivered(store: Store) -> None:
     worker, limited, plain = sleeper(store), new(task="limited", queue="other"), new()
     request = ClaimRequest(worker, ("default", "other"), 5, plain_only=PlainOnly((), ("limited",), False))
-    with open_channel(store) as line, closing(Wakeup()) as bell:
-        line.wait(AWHILE, bell, request)
+    with open_channel(store) as channel, closing(Wakeup()) as wakeup:
+        channel.wait(AWHILE, wakeup, request)
         put(store, limited)
         put(store, plain)
         assert (state(store, limited.id), state(store, plain.id)) == (State.QUEUED, State.RUNNING)
@@ -77,14 +77,14 @@ def deliverable(worker: str, size: int = 2) -> ClaimRequest:
 
 def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_they_end(store: Store) -> None:
     worker, (first, second) = sleeper(store), (new(task="call") for _ in range(2))
-    with open_channel(store) as line, closing(Wakeup()) as bell:
-        line.wait(AWHILE, bell, deliverable(worker))
+    with open_channel(store) as channel, closing(Wakeup()) as wakeup:
+        channel.wait(AWHILE, wakeup, deliverable(worker))
         put(store, first)
-        assert line.wait(SOON, bell, deliverable(worker))
-        result = next_result(line)
+        assert channel.wait(SOON, wakeup, deliverable(worker))
+        result = next_result(channel)
         assert ([job.id for job in result.claimed], result.permits) == ([first.id], {first.id: (("api", ""),)})
         assert [(each.name, each.running) for each in store.partitions()] == [("api", 1)]
-        line.wait(AWHILE, bell, deliverable(worker))
+        channel.wait(AWHILE, wakeup, deliverable(worker))
         put(store, second)
         assert state(store, second.id) is State.QUEUED
     assert finish(store, worker, result.claimed[0], Succeeded())
@@ -105,19 +105,19 @@ def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: St
         store.finish(
             busy, [Completion(running.id, running.claim, Succeeded(), 0, True, permits, permits, 60 * SECOND)], None, NOW
         )
-    with app, open_channel(store) as line, closing(Wakeup()) as bell:
-        line.wait(AWHILE, bell, deliverable(worker, size=5))
+    with app, open_channel(store) as channel, closing(Wakeup()) as wakeup:
+        channel.wait(AWHILE, wakeup, deliverable(worker, size=5))
         assert call.enqueue().status == ("running" if obstacle is None else "queued")
 
 
 def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_notification(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         job = queued(store, args='[["é"],{}]', priority=7)
         assert (row(store, job).state, row(store, job).worker) == (State.RUNNING, worker)
-        assert offer(line, worker, within=SOON)
-        [claimed] = next_result(line).claimed
+        assert offer(channel, worker, within=SOON)
+        [claimed] = next_result(channel).claimed
         assert (claimed.id, claimed.claim, claimed.args, claimed.priority) == (job, 1, '[["é"],{}]', 7)
         assert finish(store, worker, claimed, Succeeded())
         assert state(store, job) is State.SUCCEEDED
@@ -136,16 +136,16 @@ def test_a_lone_job_goes_to_one_sleeper_and_the_next_to_another(store: Store) ->
 
 def test_an_offer_is_for_the_queues_that_were_asked_for(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker, queues=("mail", "it's %s"))
+    with open_channel(store) as channel:
+        assert not offer(channel, worker, queues=("mail", "it's %s"))
         assert state(store, queued(store, queue="default")) is State.QUEUED
         assert state(store, queued(store, queue="it's %s")) is State.RUNNING
 
 
 def test_a_job_is_not_handed_over_past_those_that_wait(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         put(store, new(), new())
         assert state(store, queued(store, priority=9)) is State.QUEUED
 
@@ -155,35 +155,35 @@ def test_a_job_is_not_handed_over_past_those_that_wait(store: Store) -> None:
 )
 def test_a_job_that_takes_more_than_a_plain_one_is_queued_or_scheduled(store: Store, options: dict[str, Any]) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         job = queued(store, **options)
         assert state(store, job) is (State.SCHEDULED if "delay" in options else State.QUEUED)
-        assert notified(line, SOON)
+        assert notified(channel, SOON)
 
 
 def test_jobs_that_come_together_are_claimed_by_turns(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         jobs = [each.id for each in put(store, new(), new())]
         assert {state(store, job) for job in jobs} == {State.QUEUED}
-        assert offer(line, worker, within=SOON)
-        assert {claimed.id for claimed in next_result(line).claimed} == set(jobs)
+        assert offer(channel, worker, within=SOON)
+        assert {claimed.id for claimed in next_result(channel).claimed} == set(jobs)
 
 
 def test_a_dead_worker_is_handed_nothing(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
     job = queued(store)
     assert state(store, job) is State.QUEUED
 
 
 def test_a_worker_with_an_expired_lease_is_handed_no_job(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         job = queued(store, now=NOW + LEASE)
         assert state(store, job) is State.QUEUED
 
@@ -192,8 +192,8 @@ def test_a_worker_with_a_stale_offer_is_handed_nothing(store: Store, redis_serve
     worker = sleeper(store)
     store.expire(worker)
     store.heartbeat(worker, [])
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         with redis_server.client() as client:
             [offers] = client.scan_iter("*:offers")
             seconds, micros = client.time()
@@ -212,25 +212,25 @@ def test_a_worker_with_a_stale_offer_is_handed_nothing(store: Store, redis_serve
 
 def test_a_worker_that_left_is_handed_nothing(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         store.leave(worker, now=NOW)
         assert state(store, queued(store)) is State.QUEUED
 
 
 def test_a_turn_takes_the_offer_back(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
-        line.post(worker, [], ClaimRequest(worker, ("other",), 1))
-        assert next_result(line).claimed == []
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
+        channel.post(worker, [], ClaimRequest(worker, ("other",), 1))
+        assert next_result(channel).claimed == []
         assert state(store, queued(store)) is State.QUEUED
 
 
 def test_a_pause_takes_all_offers_back(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         store.pause("default")
         assert state(store, queued(store)) is State.QUEUED
 
@@ -238,25 +238,25 @@ def test_a_pause_takes_all_offers_back(store: Store) -> None:
 def test_a_worker_that_stops_claiming_withdraws_its_offer(store: Store) -> None:
     """As a worker does that was stopped, while its bodies end."""
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
-        assert not notified(line, AWHILE)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
+        assert not notified(channel, AWHILE)
         assert state(store, queued(store)) is State.QUEUED
 
 
 def test_a_job_handed_to_a_worker_that_stopped_claiming_is_released(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         job = queued(store)
-        eventually(lambda: not notified(line, AWHILE) and state(store, job) is State.QUEUED)
+        eventually(lambda: not notified(channel, AWHILE) and state(store, job) is State.QUEUED)
         assert row(store, job).excused == 1
 
 
 def test_an_unread_handoff_is_requeued_when_its_worker_leaves(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         job = queued(store)
         store.leave(worker)
         assert (state(store, job), row(store, job).excused) == (State.QUEUED, 1)
@@ -264,17 +264,17 @@ def test_an_unread_handoff_is_requeued_when_its_worker_leaves(store: Store) -> N
 
 def test_a_job_handed_to_a_workers_earlier_registration_is_not_run(store: Store) -> None:
     former, worker = sleeper(store), sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, former)
+    with open_channel(store) as channel:
+        assert not offer(channel, former)
         queued(store)
-        assert offer(line, worker, within=SOON)
-        assert next_result(line).claimed == []
+        assert offer(channel, worker, within=SOON)
+        assert next_result(channel).claimed == []
 
 
 def test_nothing_is_left_of_offers(store: Store, redis_server: RedisServer) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert not offer(channel, worker)
         store.leave(worker)
         with redis_server.client() as client:
             assert not list(client.scan_iter("*:offers"))
@@ -283,19 +283,19 @@ def test_nothing_is_left_of_offers(store: Store, redis_server: RedisServer) -> N
 def test_a_job_that_arrives_alone_takes_two_scripts(store: Store, redis_server: RedisServer) -> None:
     worker = sleeper(store)
     request = ClaimRequest(worker, ("default",), 5)
-    with open_channel(store) as line, redis_server.client() as client:
-        assert isinstance(line, RedisChannel)
-        assert not offer(line, worker)
+    with open_channel(store) as channel, redis_server.client() as client:
+        assert isinstance(channel, RedisChannel)
+        assert not offer(channel, worker)
         queued(store)  # loads the script
-        assert offer(line, worker, within=SOON)
+        assert offer(channel, worker, within=SOON)
         client.config_resetstat()
         for _ in range(10):
-            [job] = next_result(line).claimed
-            line.post_idle([Completion(job.id, job.claim, Succeeded())], request)
-            assert next_result(line).counted == {job.id}
-            assert not offer(line, worker, within=0)
+            [job] = next_result(channel).claimed
+            channel.post_idle([Completion(job.id, job.claim, Succeeded())], request)
+            assert next_result(channel).counted == {job.id}
+            assert not offer(channel, worker, within=0)
             queued(store)
-            assert offer(line, worker, within=SOON)
+            assert offer(channel, worker, within=SOON)
         calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in client.info("commandstats").items()}
     assert 20 <= calls["evalsha"] <= 22  # on a slow machine, an offer is renewed
     assert sum(calls.values()) <= 10 * 30
@@ -323,26 +323,26 @@ def test_a_worker_offers_once_for_each_job(store: Store, redis_server: RedisServ
 
 def test_an_outcome_keeps_the_offer_that_stands(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert isinstance(line, RedisChannel)
+    with open_channel(store) as channel:
+        assert isinstance(channel, RedisChannel)
         queued(store)
         [job] = store.claim(ClaimRequest(worker, ("default",), 1))
-        drain_notifications(line)
-        assert not offer(line, worker)
-        line.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 6))
-        assert next_result(line).counted == {job.id}
+        drain_notifications(channel)
+        assert not offer(channel, worker)
+        channel.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 6))
+        assert next_result(channel).counted == {job.id}
         assert [state(store, queued(store)) for _ in range(2)] == [State.RUNNING, State.QUEUED]
 
 
 def test_an_outcome_makes_no_offer_for_a_paused_queue(store: Store) -> None:
     worker = sleeper(store)
-    with open_channel(store) as line:
-        assert isinstance(line, RedisChannel)
-        assert not offer(line, worker)
+    with open_channel(store) as channel:
+        assert isinstance(channel, RedisChannel)
+        assert not offer(channel, worker)
         queued(store)
-        assert offer(line, worker, within=SOON)
-        [job] = next_result(line).claimed
+        assert offer(channel, worker, within=SOON)
+        [job] = next_result(channel).claimed
         store.pause("default")
-        line.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 5, skip_paused=True))
-        assert next_result(line).counted == {job.id}
+        channel.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 5, skip_paused=True))
+        assert next_result(channel).counted == {job.id}
         assert state(store, queued(store)) is State.QUEUED

@@ -108,23 +108,23 @@ def test_scripts_are_loaded_again_after_the_server_forgot_them(store: Store, key
 def test_a_channel_gets_its_replies_in_order_after_a_script_flush(store: Store, keys: Redis) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(4)]
-    with open_channel(store) as line:
+    with open_channel(store) as channel:
         keys.script_flush()
-        for _ in range(line.ahead):
-            line.post(worker, [], ClaimRequest(worker, ("default",), 1))
-        claimed = [next_result(line).claimed[0] for _ in range(line.ahead)]
-        assert ids(claimed) == jobs[: line.ahead]
-        line.post(worker, [Completion(each.id, each.claim, Succeeded()) for each in claimed])
-        assert next_result(line).counted == set(ids(claimed))
+        for _ in range(channel.ahead):
+            channel.post(worker, [], ClaimRequest(worker, ("default",), 1))
+        claimed = [next_result(channel).claimed[0] for _ in range(channel.ahead)]
+        assert ids(claimed) == jobs[: channel.ahead]
+        channel.post(worker, [Completion(each.id, each.claim, Succeeded()) for each in claimed])
+        assert next_result(channel).counted == set(ids(claimed))
 
 
 def test_replies_that_arrive_together_are_read_in_order(store: Store) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(2)]
-    with open_channel(store) as line:
+    with open_channel(store) as channel:
         for _ in range(2):
-            line.post(worker, [], ClaimRequest(worker, ("default",), 1))
-        assert [next_result(line).claimed[0].id for _ in range(2)] == jobs
+            channel.post(worker, [], ClaimRequest(worker, ("default",), 1))
+        assert [next_result(channel).claimed[0].id for _ in range(2)] == jobs
 
 
 def test_jobs_whose_keys_somebody_deleted_keep_nobody_from_working(store: Store, keys: Redis) -> None:
@@ -271,8 +271,8 @@ def test_a_notification_on_a_channel_of_another_prefix_wakes_nobody(server: Redi
     with closing(open_store(server.url(prefix="other"))) as other:
         other.rest(join(other), True)
         store.rest(join(store), True)
-        with open_channel(store) as line:
+        with open_channel(store) as channel:
             queued(other)
-            assert not notified(line, 0.01)
+            assert not notified(channel, 0.01)
             queued(store)
-            assert notified(line, SOON)
+            assert notified(channel, SOON)

@@ -88,15 +88,15 @@ from rota.stores.sqlite import channel
 
 channel._FALLBACK_POLL_INTERVAL = 3_600  # so that nothing but the system's word ends a wait
 app = Rota(sys.argv[1])
-line, bell = app.store.line(), Wakeup()
+channel, wakeup = app.store.open_channel(), Wakeup()
 if os.fork() == 0:
     os._exit(0)
 os.wait()
-while line.wait(0.01, bell):
+while channel.wait(0.01, wakeup):
     pass
 line._connection._watch._modified_at = float("-inf")  # as long after the old log went, when it has stopped looking by itself
 threading.Timer(0.2, app.send, ["count"]).start()
-print(line.wait(3_600, bell))
+print(channel.wait(3_600, wakeup))
 """
 
 

@@ -176,14 +176,14 @@ def test_a_lock_held_for_too_long_is_reported(path: Path, url: str, store: Store
 
 def test_an_idle_claim_and_promotion_write_nothing(store: Store) -> None:
     me = worker(store)
-    line = store.line()
-    notified(line, 0)
+    channel = store.open_channel()
+    notified(channel, 0)
     assert store.claim(ClaimRequest(me, ("q",), 10)) == []
     assert store.promote(10).count == 0
     assert store.rescue(10).lost == []
     store.rest(me, True)
-    assert not notified(line, 0)
-    line.close()
+    assert not notified(channel, 0)
+    channel.close()
 
 
 def test_a_full_disk_refuses_clearly_and_loses_nothing(store: Store) -> None:

@@ -87,7 +87,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "exists": lambda store, id: store.exists(),
     "schema": lambda store, id: store.schema(),
     "migrate": lambda store, id: store.migrate(),
-    "a line": lambda store, id: store.line().close(),
+    "a line": lambda store, id: store.open_channel().close(),
     "dump": lambda store, id: store.dump(None, 1),
     "dump partitions": lambda store, id: store.dump_partitions(None, 1),
     "declarations": lambda store, id: store.declarations(),

@@ -18,7 +18,7 @@ SOON = 10.0
 
 @contextmanager
 def open_channel(store: Store) -> Iterator[WorkerChannel]:
-    channel = store.line()
+    channel = store.open_channel()
     try:
         yield channel
     finally:
