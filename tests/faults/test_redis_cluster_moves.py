@@ -224,7 +224,7 @@ def test_a_job_is_not_delivered_to_a_worker_that_listens_on_another_node(
     subscribe, publish = ("SUBSCRIBE", "PUBLISH") if scheme == "redis" else ("SSUBSCRIBE", "SPUBLISH")
     with closing(open_store(f"{scheme}://{HOST}:{primary.port}?prefix={prefix}")) as store, closing(Wakeup()) as wakeup:
         worker = join(store)
-        store.rest(worker, True)
+        store.set_idle(worker, True)
         with closing(store.open_channel()) as channel:
             channel.wait(0, wakeup, ClaimRequest(worker, ("default",), 1))  # makes an offer
         eventually(lambda: not primary.info("clients")["pubsub_clients"])

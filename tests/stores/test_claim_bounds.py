@@ -83,7 +83,7 @@ def test_a_permit_is_not_handed_over_in_a_paused_queue(store: Store) -> None:
 def test_a_worker_that_went_idle_after_the_pause_gets_no_job(store: Store) -> None:
     worker, wakeup = join_worker(store), Wakeup()
     store.pause("default", now=NOW)
-    store.rest(worker, True)
+    store.set_idle(worker, True)
     with open_channel(store) as channel:
         for _ in range(2):  # the first wait subscribes
             channel.wait(0.05, wakeup, ClaimRequest(worker, ("default",), 1, skip_paused=True))

@@ -21,7 +21,7 @@ from support.workers import working
 
 pytestmark = pytest.mark.slow
 
-ONCE = ["declare", "join", "clone", "open_channel", "rest", "reconcile", "leave", "heartbeat"]
+ONCE = ["declare", "join", "clone", "open_channel", "set_idle", "reconcile", "leave", "heartbeat"]
 """Operations that a worker calls once, or not again in a short life: their first call fails; of the others, the second."""
 OPERATIONS = ["post", "answered", "wait", "promote", "queues", "paused", "rescue", *ONCE]
 CASES = [
@@ -67,7 +67,7 @@ class Plan:
         self._lock = threading.Lock()
 
     def call(self, name: str, operation: Callable[..., Any]) -> Callable[..., Any]:
-        if name.removesuffix("_until_needed") != self.operation:  # a Postgres worker's `rest`
+        if name.removesuffix("_until_needed") != self.operation:  # a Postgres worker's `set_idle`
             return operation
 
         def failing(*args: Any, **kwargs: Any) -> Any:

@@ -199,7 +199,7 @@ def test_a_job_that_comes_while_a_claim_is_under_way_is_claimed_next(app: Rota) 
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 def test_a_delayed_job_wakes_a_worker_only_if_it_is_due_before_its_timer(app: Rota) -> None:
     with closing(app.store.clone()) as store, open_channel(store) as channel:
-        store.rest(join(store), True)
+        store.set_idle(join(store), True)
         for delay, wakes in ((60, True), (90, False), (30, True), (45, False)):
             app.named("task").using(delay=delay).enqueue()
             assert notified(channel, PATIENCE if wakes else 0.1) is wakes

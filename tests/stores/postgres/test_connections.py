@@ -137,7 +137,7 @@ def test_a_line_that_lost_its_connection_reports_it(store: Store, postgres_serve
             notified(channel, 5)
     channel.close()
     again = store.open_channel()
-    store.rest(worker(store), True)
+    store.set_idle(worker(store), True)
     store.insert([job()])
     assert notified(again, 5)
     again.close()

@@ -126,7 +126,7 @@ def test_a_query_that_is_ended_is_named_with_what_may_have_ended_it(postgres_ser
 def test_that_a_user_may_only_read_is_distinguished_from_a_standby(url: str) -> None:
     told = pytest.raises(StoreUnavailable, match=r"is read-only .*if it is the primary, turn off default_transaction_read_only")
     with closing(slow(url, "default_transaction_read_only=on")) as store, told:
-        store.rest("nobody", asleep=True)
+        store.set_idle("nobody", asleep=True)
 
 
 def test_a_read_only_user_learns_that_the_tables_need_a_migration(postgres_server: PostgresServer) -> None:

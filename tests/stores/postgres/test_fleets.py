@@ -44,7 +44,7 @@ class Fleet:
         for number, worker in enumerate(self.workers):
             worker.open_channel().close()
             worker.join(worker_row(id=str(number), lease=3600 * SECOND, queues=["default"] if number else ["first"]))
-            worker.rest_until_needed(str(number), POLL)
+            worker.set_idle_until_needed(str(number), POLL)
             self._names[str(worker._database.idle_channel)] = number
         self.db = stack.enter_context(server.connect())
         self.db.execute(sql.SQL("set search_path = {}").format(sql.Identifier(queries.schema)))
@@ -108,7 +108,7 @@ def test_an_enqueue_wakes_only_the_workers_that_it_needs(fleet: Fleet) -> None:
 def test_a_job_wakes_no_worker_that_excludes_its_queue(fleet: Fleet) -> None:
     fleet.workers[5].leave("5")
     fleet.workers[5].join(worker_row(id="5", lease=3600 * SECOND, queues=None, excluded=["first"]))
-    fleet.workers[5].rest_until_needed("5", POLL)
+    fleet.workers[5].set_idle_until_needed("5", POLL)
     fleet.notified()
     for how in ("one", "batch", "sql"):
         fleet.enqueue(how, queue="first")
@@ -159,7 +159,7 @@ def test_a_retry_wakes_like_an_enqueue_and_a_release_wakes_all(fleet: Fleet) -> 
 def test_a_worker_that_becomes_busy_wakes_one_other(fleet: Fleet) -> None:
     fleet.store.insert([new(), new(), new(queue="first")])
     fleet.notified()
-    fleet.workers[1].rest("1", False)
+    fleet.workers[1].set_idle("1", False)
     woken, _ = fleet.notified()
     assert (len(woken), woken & {0, 1, "all"}) == (1, set())
 
@@ -170,7 +170,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
 
     fleet.enqueue("one", delay=3600 * SECOND)
     assert keepers() == NEWEST
-    fleet.workers[5].rest("5", False)
+    fleet.workers[5].set_idle("5", False)
     assert keepers() == {2, 3, 4, 5}
     for stop in (fleet.workers[5].retire, fleet.workers[5].leave):
         stop("5")
@@ -179,7 +179,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
 
 @pytest.mark.slow
 def test_an_older_worker_is_notified_of_every_timer(fleet: Fleet) -> None:
-    fleet.workers[1].rest("1", True)
+    fleet.workers[1].set_idle("1", True)
     for how in ("one", "batch", "sql"):
         fleet.enqueue(how, delay=3600 * SECOND)
         assert fleet.notified()[0] == {"all"}, how

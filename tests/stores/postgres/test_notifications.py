@@ -27,7 +27,7 @@ def store(postgres_server: PostgresServer) -> Iterator[Store]:
         store = open_store(url)
         row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
         store.join(row)
-        store.rest(row.id, True)
+        store.set_idle(row.id, True)
         yield store
         store.close()
 

@@ -157,7 +157,7 @@ def rig(postgres_server: PostgresServer) -> Iterator[Rig]:
 def test_dead_entries_add_no_reads(request: pytest.FixtureRequest, server: str, backlogs: int) -> None:
     """Each queue with a backlog has an old job before the dead entries and new jobs after them."""
     with pinned(request.getfixturevalue(server), new_tables=True) as rig:
-        rig.store.rest(rig.worker, True)
+        rig.store.set_idle(rig.worker, True)
         rig.other.execute("insert into rota_rooms (name, key, look_at) values (%s, '', 0)", (MAIL,))
         rig.churn(10_000)
         rig.survey()
@@ -311,7 +311,7 @@ def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> Non
 @pytest.mark.slow
 def test_old_heartbeats_add_no_reads_to_an_enqueue(rig: Rig) -> None:
     rig.store.open_channel().close()
-    rig.store.rest(rig.worker, True)
+    rig.store.set_idle(rig.worker, True)
     rig.other.execute("do $$ begin for n in 1..1000 loop update rota_workers set lease_until = n; end loop; end $$")
     rig.store.heartbeat(rig.worker, [])
     assert max(rig.buffers(query, "generic", tables=["rota_workers"]) for query in ("insert_one", "insert", "notify")) < 20

@@ -129,11 +129,11 @@ def test_finishing_and_claiming_is_one_round_trip(store: Store) -> None:
 
 
 def test_two_schemas_do_not_wake_each_other(postgres_server: PostgresServer, store: Store) -> None:
-    store.rest(worker(store), True)
+    store.set_idle(worker(store), True)
     channel = store.open_channel()
     with postgres_server.tables() as other_url:
         other = open_store(other_url)
-        other.rest(worker(other), True)
+        other.set_idle(worker(other), True)
         other.insert([job()])
         other.close()
     assert not notified(channel, 0.2)
@@ -149,7 +149,7 @@ def test_no_one_is_notified_while_no_one_sleeps(store: Store) -> None:
     store.insert([job() for _ in range(10)])
     store.insert([job() for _ in range(500)])
     assert not notified(channel, 0.2)
-    store.rest(me, True)
+    store.set_idle(me, True)
     store.insert([job() for _ in range(500)])
     assert notified(channel, 5)
     channel.close()

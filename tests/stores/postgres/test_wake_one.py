@@ -47,7 +47,7 @@ def idle(store: Store) -> Iterator[Idle]:
             channel = stack.enter_context(closing(clone.open_channel()))
             row = worker_row(lease=3600 * SECOND, **fields)
             clone.join(row)
-            (clone if own_channel else store).rest(row.id, True)
+            (clone if own_channel else store).set_idle(row.id, True)
             return channel
 
         yield add
@@ -137,5 +137,5 @@ def test_a_worker_that_becomes_busy_passes_its_wakeup_on(store: Store, idle: Idl
     idle(id="busy")
     store.insert([new()])
     other = idle()
-    store.rest("busy", False)
+    store.set_idle("busy", False)
     assert woken([other], 1) == [other]

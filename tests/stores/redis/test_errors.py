@@ -168,7 +168,7 @@ def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> N
         store.expire(dead)
         assert len(store.rescue(10).lost) == 2
         store.promote(10)
-        store.rest(me, True)
+        store.set_idle(me, True)
         server.set(maxmemory=0)
         assert len(store.insert([job()])) == 1
 

@@ -42,7 +42,7 @@ def store(url: str) -> Iterator[Store]:
 
 def sleeper(store: Store) -> str:
     worker = join(store)
-    store.rest(worker, True)
+    store.set_idle(worker, True)
     return worker
 
 

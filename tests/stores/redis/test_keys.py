@@ -120,7 +120,7 @@ def dead_workers(store: Store) -> list[str]:
     for number, row in enumerate(rows):
         store.join(row)
         store.claim(ClaimRequest(row.id, ("gone",), 2))
-        store.rest(row.id, True)
+        store.set_idle(row.id, True)
         if number % 3 == 0:
             store.leave(row.id)
         else:

@@ -80,7 +80,7 @@ def test_a_plain_job_that_is_not_kept_leaves_no_key_either(store: Store, keys: R
 
 def test_workers_that_are_gone_leave_no_key(store: Store, keys: Redis) -> None:
     for _ in range(20):
-        store.rest(join(store), True)
+        store.set_idle(join(store), True)
     for worker in store.workers()[:10]:
         store.leave(worker.id, now=NOW)
     store.rescue(100, now=NOW + LEASE)
@@ -269,8 +269,8 @@ def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: 
 @pytest.mark.slow
 def test_a_notification_on_a_channel_of_another_prefix_wakes_nobody(server: RedisServer, store: Store) -> None:
     with closing(open_store(server.url(prefix="other"))) as other:
-        other.rest(join(other), True)
-        store.rest(join(store), True)
+        other.set_idle(join(other), True)
+        store.set_idle(join(store), True)
         with open_channel(store) as channel:
             queued(other)
             assert not notified(channel, 0.01)

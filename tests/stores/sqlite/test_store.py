@@ -181,7 +181,7 @@ def test_an_idle_claim_and_promotion_write_nothing(store: Store) -> None:
     assert store.claim(ClaimRequest(me, ("q",), 10)) == []
     assert store.promote(10).count == 0
     assert store.rescue(10).lost == []
-    store.rest(me, True)
+    store.set_idle(me, True)
     assert not notified(channel, 0)
     channel.close()
 

@@ -77,7 +77,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "flow": lambda store, id: store.flow(SECOND),
     "latest": lambda store, id: store.latest(State.FAILED, 1),
     "heartbeat": lambda store, id: store.heartbeat("w", [Report(id, 1, "{}")]),
-    "rest": lambda store, id: store.rest("w", True),
+    "set_idle": lambda store, id: store.set_idle("w", True),
     "reconcile": lambda store, id: store.reconcile("w", []),
     "declare": lambda store, id: store.declare([TaskRow("t", "q", 0, 5)]),
     "join": lambda store, id: store.join(WorkerRow("v", "v", "h", 1, None, [], 1, SECOND, "1")),

@@ -186,7 +186,7 @@ class Editing:
 
     def test_an_edit_that_makes_a_job_due_rings_a_worker_that_rests(self, store: Store) -> None:
         id = queued(store, delay=10 * MINUTE)
-        store.rest(join(store), True)
+        store.set_idle(join(store), True)
         with sleeper_on(store) as sleeper, clone_of(store) as other:
             edited(other, id, delay=0)
             assert sleeper.notified(SOON)

@@ -96,14 +96,14 @@ class Pausing:
         assert ids(claim(store, join(store))) == [job]
 
     def test_pausing_rings_a_worker_that_rests(self, store: Store) -> None:
-        store.rest(join(store), True)
+        store.set_idle(join(store), True)
         with sleeper_on(store) as sleeper, clone_of(store) as other:
             other.pause("mail")
             assert sleeper.notified(SOON)
 
     def test_resuming_rings_a_worker_that_rests(self, store: Store) -> None:
         store.pause("mail")
-        store.rest(join(store), True)
+        store.set_idle(join(store), True)
         with sleeper_on(store) as sleeper, clone_of(store) as other:
             other.resume("mail")
             assert sleeper.notified(SOON)

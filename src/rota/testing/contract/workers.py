@@ -140,21 +140,21 @@ class Workers:
 
     def test_a_resting_worker_is_seen_asleep(self, store: Store) -> None:
         worker, other = join(store, now=NOW), join(store, now=NOW + 1)
-        store.rest(worker, True)
+        store.set_idle(worker, True)
         assert {seen.id: seen.asleep for seen in store.workers()} == {worker: True, other: False}
-        store.rest(worker, False)
+        store.set_idle(worker, False)
         assert {seen.id: seen.asleep for seen in store.workers()} == {worker: False, other: False}
 
     def test_resting_brings_no_forgotten_worker_back(self, store: Store) -> None:
         worker = join(store)
         store.leave(worker, now=NOW)
-        store.rest(worker, True)
-        store.rest(new_id(), True)
+        store.set_idle(worker, True)
+        store.set_idle(new_id(), True)
         assert store.workers() == []
 
     def test_resting_does_not_renew_the_lease(self, store: Store) -> None:
         worker = join(store)
-        store.rest(worker, True)
+        store.set_idle(worker, True)
         assert [seen.lease_until for seen in store.workers()] == [NOW + LEASE]
 
     def test_the_last_declaration_of_a_task_counts(self, store: Store) -> None:

@@ -67,7 +67,7 @@ class RedisWorkers(RedisFeature):
             cancelled |= cancelled_in_batch
         return HeartbeatResult(alive=True, lost=lost, cancelled=cancelled, request=request)
 
-    def rest(self, worker: str, asleep: bool) -> None:
+    def set_idle(self, worker: str, asleep: bool) -> None:
         self._ready().run("set_idle", worker, asleep)
 
     def retire(self, worker: str) -> None:

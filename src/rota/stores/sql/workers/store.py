@@ -67,7 +67,7 @@ class SqlWorkers(SqlFeature):
             request=renewed[0][0],
         )
 
-    def rest(self, worker: str, asleep: bool) -> None:
+    def set_idle(self, worker: str, asleep: bool) -> None:
         self._database.set_idle(worker, asleep)
 
     def retire(self, worker: str) -> None:
