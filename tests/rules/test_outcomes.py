@@ -57,10 +57,10 @@ LIMITS = limits_of("ship", concurrency=2, rate=["10/m", Limit("1/s", name="partn
     ],
 )
 def test_a_task_function_may_report_an_external_rate_limit(limit: bool | str, closed: tuple[str, ...]) -> None:
-    closing = Cooldown(closed, 9_000_000)
+    cooldown = Cooldown(closed, 9_000_000)
     end = Raised(Retry(9, limit=limit), NO)
-    assert decide(end, job(), Never(), 0.5, LIMITS) == Again(NO, 9_000_000, closing)
-    assert decide(end, job(claim=3), Never(), 0.5, LIMITS) == Failed(NO, closing)
+    assert decide(end, job(), Never(), 0.5, LIMITS) == Again(NO, 9_000_000, cooldown)
+    assert decide(end, job(claim=3), Never(), 0.5, LIMITS) == Failed(NO, cooldown)
 
 
 def test_without_a_rate_all_limits_of_the_task_are_meant() -> None:
@@ -79,7 +79,7 @@ def test_a_limit_that_the_task_does_not_have_is_reported(limit: bool | str, limi
     for claim, kind in ((1, Again), (3, Failed)):
         outcome = decide(Raised(Retry(9, limit=limit), NO), job(claim), Never(), 0.5, limits)
         assert isinstance(outcome, kind)
-        assert (outcome.failure.message, outcome.closing) == (f"no ({said.format('the limits of ship are ')})", None)
+        assert (outcome.failure.message, outcome.cooldown) == (f"no ({said.format('the limits of ship are ')})", None)
 
 
 def test_a_faulty_policy_costs_no_attempt_and_is_reported() -> None:

@@ -59,7 +59,7 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
         case Raised(_, failure, True):
             return Failed(failure)
         case Raised(Snooze() as snooze, _) if snooze._limit:
-            return Snoozed(snooze.wait, closing=Cooldown(cooldown_limits(snooze._limit, limits), snooze.wait))
+            return Snoozed(snooze.wait, cooldown=Cooldown(cooldown_limits(snooze._limit, limits), snooze.wait))
         case Raised(Snooze() as snooze, _):
             return Snoozed(snooze.wait)
         case Raised(Suspend() as suspend, _):

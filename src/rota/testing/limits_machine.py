@@ -183,8 +183,10 @@ class LimitsMachine(RuleBasedStateMachine):
         id = list(self.running)[which % len(self.running)]
         worker, claimed, permits = self.running[id]
         partitions = self.limits.instances(id, claimed.task, claimed.args)
-        closes = tuple((partition.limit, partition.key) for partition in partitions)
-        end = Completion(id, claimed.claim, Again(BROKEN, duration), permits=permits, closes=closes, closes_for=duration)
+        cooldowns = tuple((partition.limit, partition.key) for partition in partitions)
+        end = Completion(
+            id, claimed.claim, Again(BROKEN, duration), permits=permits, cooldowns=cooldowns, cooldown_for=duration
+        )
         self.store.finish(worker, [end], now=self.now)
         self._ended([id])
         for partition in partitions:

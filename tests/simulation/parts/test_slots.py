@@ -132,7 +132,7 @@ def test_a_snooze_with_a_cooldown_releases_the_waiting_jobs_of_its_limit(parts):
     worker = parts()
     attempts = [Attempt(each.job, worker.task, worker.id, (("api", ""),)) for each in worker.claim(2)]
     worker.slots.add(attempts)
-    assert (worker.slots.end(attempts[0], Snoozed(1, closing=Cooldown(("api",), 1))), worker.slots.next()) == (True, None)
+    assert (worker.slots.end(attempts[0], Snoozed(1, cooldown=Cooldown(("api",), 1))), worker.slots.next()) == (True, None)
 
 
 def test_a_failure_without_a_cooldown_releases_no_other_job_of_its_limit(parts):

@@ -239,7 +239,9 @@ def test_nothing_is_left_of_limits_once_their_jobs_are_gone(store: Store, keys: 
     claims = admit(store, worker, limits, queues=("q0", "q1")).claimed
     assert claims
     store.finish(
-        worker, [completion_of(each, closes=(("concurrency of post", ""),), closes_for=SECOND) for each in claims[1:]], now=NOW
+        worker,
+        [completion_of(each, cooldowns=(("concurrency of post", ""),), cooldown_for=SECOND) for each in claims[1:]],
+        now=NOW,
     )
     assert {each.state for each in store.get([each.id for each in jobs])} >= {State.HELD, State.RUNNING}
     store.leave(worker, now=NOW)

@@ -120,7 +120,7 @@ class _Second:
             self.failures.append((job.queue, job.task, FailureRecord(job.id, 0, end.outcome.failure.type, schedule), end.keep))
         elif schedule is not None and isinstance(end.outcome, Succeeded):
             self.runs.add((job.queue, job.task, schedule))
-        elif isinstance(end.outcome, Snoozed) and end.outcome.closing is not None:
+        elif isinstance(end.outcome, Snoozed) and end.outcome.cooldown is not None:
             self.throttled.add((job.queue, job.task, job.id))
 
     def streaks(self, at: Micros) -> Iterator[Streak]:

@@ -190,7 +190,7 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
     to have succeeded.
 
     Partitions must be locked in sorted order. So the first query locks every partition that the transaction will write,
-    including the partitions of the jobs' `permits` and cooldowns (`closes`).
+    including the partitions of the jobs' `permits` and `cooldowns`.
     """
     # The query checks the claim of each entry that has a job id. A job in `done` needs no check, so its id is `None`.
     entries = [
@@ -200,7 +200,7 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
         return []
     partitions = {(name, key) for name, key, *_ in entries}
     for completion in completions:
-        partitions.update(completion.permits, completion.closes)
+        partitions.update(completion.permits, completion.cooldowns)
     return [
         ("lock_partitions", {"partitions": as_json(sorted(partitions))}),
         ("charge", {"entries": as_json(entries), "worker": worker, "now": now}),
@@ -321,13 +321,13 @@ def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]
 def release_permits_calls(completions: Sequence[Completion], now: Micros | None) -> list[Call]:
     """Return the queries that mark partitions for a recheck and start cooldowns, to run after the completions.
 
-    A completion's `permits` are the partitions in which its job had permits, and its `closes` are the partitions that begin a
-    cooldown. Each query locks the partitions that it writes. If there are cooldowns, one more query first locks the partitions
-    of both kinds, in sorted order.
+    A completion's `permits` are the partitions in which its job had permits, and its `cooldowns` are the partitions that begin
+    a cooldown. Each query locks the partitions that it writes. If there are cooldowns, one more query first locks the
+    partitions of both kinds, in sorted order.
     """
-    limited = [completion for completion in completions if completion.permits or completion.closes]
+    limited = [completion for completion in completions if completion.permits or completion.cooldowns]
     freed = {partition for completion in limited for partition in completion.permits}
-    cooldowns = [(*partition, completion.closes_for) for completion in limited for partition in completion.closes]
+    cooldowns = [(*partition, completion.cooldown_for) for completion in limited for partition in completion.cooldowns]
     calls: list[Call] = []
     if cooldowns:
         partitions = freed.union((name, key) for name, key, _ in cooldowns)

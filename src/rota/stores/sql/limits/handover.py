@@ -18,7 +18,7 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
     every earlier claim in those partitions.
     """
     freed = {partition for completion in completions for partition in completion.permits}
-    cooldowns = [(*partition, completion.closes_for) for completion in completions for partition in completion.closes]
+    cooldowns = [(*partition, completion.cooldown_for) for completion in completions for partition in completion.cooldowns]
     locked = freed.union((name, key) for name, key, _ in cooldowns)
     calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
     if cooldowns:

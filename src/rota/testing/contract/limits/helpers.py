@@ -96,9 +96,11 @@ def start_cooldown(store: Store, partitions: Sequence[Partition], duration: Micr
     worker = join(store, now)
     put(store, new(queue="closing"), now=now)
     [claimed] = claim(store, worker, queues=("closing",), now=now)
-    closes = tuple((partition.limit, partition.key) for partition in partitions)
+    cooldowns = tuple((partition.limit, partition.key) for partition in partitions)
     store.finish(
-        worker, [Completion(claimed.id, claimed.claim, Succeeded(), keep=False, closes=closes, closes_for=duration)], now=now
+        worker,
+        [Completion(claimed.id, claimed.claim, Succeeded(), keep=False, cooldowns=cooldowns, cooldown_for=duration)],
+        now=now,
     )
     store.leave(worker, now=now)
 

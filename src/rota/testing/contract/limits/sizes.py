@@ -88,7 +88,7 @@ class LimitSizes:
         jobs = [job() for _ in range(3)]
         put(store, *jobs)
         [claimed] = admit_all(store, worker, ONE)
-        succeed(store, worker, claimed, closes=((MAIL, ""),), closes_for=30 * SECOND)
+        succeed(store, worker, claimed, cooldowns=((MAIL, ""),), cooldown_for=30 * SECOND)
         assert admit_all(store, worker, ONE, now=NOW + SECOND) == []
         assert limit_row(store, MAIL).closed_until == NOW + 30 * SECOND
         found = admit(store, worker, ONE, now=NOW + SECOND)

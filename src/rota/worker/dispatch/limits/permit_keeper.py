@@ -121,8 +121,8 @@ class PermitKeeper:
                 final_outcome(each, _RELEASED),
                 each.took,
                 permits=each.permits,
-                closes=each.permits if each in running else (),
-                closes_for=EXIT_COOLDOWN,
+                cooldowns=each.permits if each in running else (),
+                cooldown_for=EXIT_COOLDOWN,
             )
             for each in ended
         ]
