@@ -103,7 +103,7 @@ def test_only_a_finished_job_whose_state_is_not_kept_is_deleted(kept: State) -> 
 
 def test_a_job_of_an_unknown_task_is_released_twelve_times_and_then_fails() -> None:
     reason = "no performer is named ship"
-    assert unknown_task_outcome(replace(job(), looks=11)) == Released(reason, 900_000_000, 12)
-    assert unknown_task_outcome(replace(job(), looks=12), remedy="add it") == Failed(
+    assert unknown_task_outcome(replace(job(), unknown_releases=11)) == Released(reason, 900_000_000, 12)
+    assert unknown_task_outcome(replace(job(), unknown_releases=12), remedy="add it") == Failed(
         Failure("UnknownTask", f"{reason} (add it)")
     )

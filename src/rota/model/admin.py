@@ -72,7 +72,7 @@ class ExportedJob(Struct, frozen=True):
     job: JobRow
     attempts: tuple[AttemptRow, ...] = ()
     """The unsuccessful attempts, oldest first."""
-    looks: int = 0
+    unknown_releases: int = 0
     """How many times in a row it was released because the worker did not know its task."""
     permits: Permits = ()
     """The limit permits that it holds while running, by limit name and partition key."""

@@ -87,10 +87,10 @@ def unknown_task_outcome(job: Claimed, known: Iterable[str] = (), remedy: str = 
     next deploy.
     """
     reason = unknown_task_reason(job.task, known, remedy)
-    wait = unknown_task_backoff(job.looks)
+    wait = unknown_task_backoff(job.unknown_releases)
     if wait is None:
         return Failed(Failure("UnknownTask", reason))
-    return Released(reason, wait, job.looks + 1)
+    return Released(reason, wait, job.unknown_releases + 1)
 
 
 def unknown_task_reason(task: str, known: Iterable[str] = (), remedy: str = "") -> str:

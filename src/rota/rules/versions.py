@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 else:
     outcomes = LazyModule("rota.rules.outcomes")
 
-_MAX_LOOKS = 10
+_MAX_UNKNOWN_RELEASES = 10
 """The number of releases from which the backoff no longer grows."""
 
 
@@ -37,9 +37,11 @@ def newer_job_outcome(job: Claimed, version: int) -> Released:
 
     It never fails: its version may return with any deploy.
     """
-    looks = min(job.looks, _MAX_LOOKS)
+    unknown_releases = min(job.unknown_releases, _MAX_UNKNOWN_RELEASES)
     reason = f"it needs version {job.version} of {job.task}, and this worker has version {version}"
-    return Released(reason, outcomes.unknown_task_backoff(looks) or 0, min(looks + 1, _MAX_LOOKS))
+    return Released(
+        reason, outcomes.unknown_task_backoff(unknown_releases) or 0, min(unknown_releases + 1, _MAX_UNKNOWN_RELEASES)
+    )
 
 
 def highest_version(queue: str, task: str, live: Iterable[WorkerRow]) -> int | None:

@@ -380,4 +380,4 @@ def test_conflicts_are_counted_apart_from_other_releases(store_url: str, monkeyp
         job = pay.enqueue()
         app.drain()
         assert [each.cause for each in job.attempts()] == ["conflict", "conflict", None] * 2
-    assert {(each.looks, each.spared) for each in claims} == {(0, 0)}
+    assert {(each.unknown_releases, each.spared) for each in claims} == {(0, 0)}

@@ -67,7 +67,7 @@ class Fields(Struct, array_like=True, frozen=True, gc=False):
     took: Micros | None = None
     key: str | None = None
     key_waiting: bool | None = None
-    looks: int | None = None
+    unknown_releases: int | None = None
     context: str | bool | None = None
     result: str | bool | None = None
     reason: str | bool | None = None
@@ -192,7 +192,7 @@ _MAX_EXACT = 2**53
 _COMPLETION_VALUES = 17
 """The number of values that `_encode_completion` returns at most. A completion's charges and slack follow them."""
 _NO_RETRY = (None, None, None)
-"""The [wait, excuse, looks] of a completion that ends its job."""
+"""The [wait, excuse, unknown_releases] of a completion that ends its job."""
 _NO_ERROR = (None, None, None, None, None)
 """The [reason, result, type, message, trace] of a completion without an exception."""
 _PARKED: Micros = -1
@@ -325,7 +325,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
     """Return the values of a completion, in the order below. Values at the end may be omitted if they are not set.
 
     - id, claim, outcome, took, keep. `keep` is always true for a job that runs again.
-    - wait, excuse, looks. `excuse` is 1 if the claim uses no attempt. `looks` is `Released.looks`.
+    - wait, excuse, unknown_releases. `excuse` is 1 if the claim uses no attempt. `unknown_releases` is
+      `Released.unknown_releases`.
     - reason, result, type, message, trace.
     - keeps start, listens, continuation, cause. `keeps start` is whether an at-most-once job still counts as started.
     """
@@ -347,8 +348,8 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
             error = _NO_ERROR if step_failure is None else _error_fields(step_failure)
             keeps_start = None
             return (*head, "snoozed", end.took, True, *retry, *error, keeps_start, listens, continuation, cause)
-        case Released(reason, wait, looks, keeps_position, withdraws_start, cause):
-            retry = _retry_fields(None if keeps_position else wait, excuse=True, looks=looks)
+        case Released(reason, wait, unknown_releases, keeps_position, withdraws_start, cause):
+            retry = _retry_fields(None if keeps_position else wait, excuse=True, unknown_releases=unknown_releases)
             trace = None
             values = (*head, "released", end.took, True, *retry, *_reason_fields(reason), trace, not withdraws_start)
             if cause is None:
@@ -386,9 +387,9 @@ def storable(text: str) -> str:
     return text if text.isascii() else text.encode("utf-8", "backslashreplace").decode()
 
 
-def _retry_fields(wait: Micros | None, *, excuse: bool, looks: int | None = 0) -> tuple[int | None, ...]:
-    """Return the [wait, excuse, looks] of a completion whose job runs again."""
-    return wait, int(excuse), looks
+def _retry_fields(wait: Micros | None, *, excuse: bool, unknown_releases: int | None = 0) -> tuple[int | None, ...]:
+    """Return the [wait, excuse, unknown_releases] of a completion whose job runs again."""
+    return wait, int(excuse), unknown_releases
 
 
 def _reason_fields(reason: str) -> tuple[str | None, ...]:
@@ -445,7 +446,7 @@ def claimed(reply: JobReply) -> Claimed:
         job.priority,
         job.due if job.exact is None else _due(job),
         job.key,
-        job.looks or 0,
+        job.unknown_releases or 0,
         context,  # type: ignore[arg-type]
         job.created_at,
         # The time from the claim until the job expires.

@@ -7,7 +7,7 @@
 -- list: `unfinished.state` takes the place of `state` in `{unfinished_columns}`.
 --
 -- `claim` counts a job's claims, and `excused` counts the claims that used no attempt. So `claim - excused` is the number of
--- attempts used.
+-- attempts used. The column `looks` stores a job's `unknown_releases`.
 --
 -- `(select true from ...)` is like `exists`, but the planner cannot turn it into a join. It is null if there is no row, so
 -- `(select true from ...) is null` is like `not exists`.

@@ -30,7 +30,7 @@ class End(Struct, frozen=True, array_like=True, omit_defaults=True, gc=False):
     """The delay of a job that is requeued. Without one, it keeps its due time."""
     excused: int | None = None
     """1 if this claim does not count as an attempt."""
-    looks: int | None = None
+    unknown_releases: int | None = None
     """How many times in a row the job has been released because its task was unknown."""
     parked: bool | None = None
     keeps_start: bool | None = None

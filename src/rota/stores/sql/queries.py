@@ -144,7 +144,8 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
         """Return the fields that have all of `traits`, except the `excluded` fields. Each is selected by its own name."""
         return {name: name for name in fields(traits) if name not in excluded}
 
-    claimed = {name: name for name in Claimed.__struct_fields__}
+    claimed_columns = ["looks" if name == "unknown_releases" else name for name in Claimed.__struct_fields__]
+    claimed = {name: name for name in claimed_columns}
     linked = ("sequence", "halt")  # written with the job's links
     lists = {
         "unfinished": read(Is.UNFINISHED) | {"held_key": "held_key"},
@@ -176,7 +177,7 @@ def _type(hint: object) -> object:
 
 def _field_fragments(dialect: str) -> dict[str, str]:
     """Return the expression that reads each field of a job, which is sent as a JSON array in the order of its fields."""
-    records = {"new": get_type_hints(NewJob), "row": get_type_hints(JobRow) | {"looks": int, "ticket": int}}
+    records = {"new": get_type_hints(NewJob), "row": get_type_hints(JobRow) | {"unknown_releases": int, "ticket": int}}
     fragments = {f"end.{name}": str(at) for at, name in enumerate(End.__struct_fields__)}
     for record, hints in records.items():
         for at, (name, hint) in enumerate(hints.items()):

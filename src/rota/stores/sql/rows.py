@@ -250,18 +250,31 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
                 drop[id] = End(claim)
                 dropped_outcomes[id] = End(claim, state="cancelled", reason=_storable(reason))
             case Again(failure, wait, _, cause):
-                end = End(claim, took, outcome="again", wait=wait, excused=int(cause is not None), looks=0, cause=cause)
+                end = End(
+                    claim, took, outcome="again", wait=wait, excused=int(cause is not None), unknown_releases=0, cause=cause
+                )
                 requeue[id] = _with_failure(end, failure)
             case Snoozed(wait, parked, _, listens, continuation, step_failure, cause=cause):
                 if continuation is not None:
                     continued += _continuation_calls(worker, id, claim, continuation)
-                end = End(claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, looks=0, cause=cause)
+                end = End(
+                    claim, took, outcome="snoozed", wait=0 if parked else wait, excused=1, unknown_releases=0, cause=cause
+                )
                 if step_failure is not None:
                     end = _with_failure(end, step_failure)
                 requeue[id] = replace(end, parked=parked, listens=listens)
-            case Released(reason, delay, looks, keeps_position, withdraws_start, cause):
+            case Released(reason, delay, unknown_releases, keeps_position, withdraws_start, cause):
                 text = _storable(reason)
-                end = End(claim, took, reason=text, outcome="released", message=text, excused=1, looks=looks, cause=cause)
+                end = End(
+                    claim,
+                    took,
+                    reason=text,
+                    outcome="released",
+                    message=text,
+                    excused=1,
+                    unknown_releases=unknown_releases,
+                    cause=cause,
+                )
                 requeue[id] = replace(end, wait=None if keeps_position else delay, keeps_start=not withdraws_start)
             case never:
                 assert_never(never)

@@ -183,19 +183,19 @@ class Outcomes:
     def test_looks_for_an_unknown_task_are_counted_until_an_attempt_or_a_retry_by_hand(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        for looks in (1, 2):
-            finish(store, worker, claimed, Released("no such task", looks=looks))
+        for unknown_releases in (1, 2):
+            finish(store, worker, claimed, Released("no such task", unknown_releases=unknown_releases))
             (claimed,) = claim(store, worker)
-            assert claimed.looks == looks
-        finish(store, worker, claimed, Released("no such task", looks=3))
+            assert claimed.unknown_releases == unknown_releases
+        finish(store, worker, claimed, Released("no such task", unknown_releases=3))
         change(store, Transition.RETRY, claimed.id)
         (claimed,) = claim(store, worker)
-        assert claimed.looks == 0
-        finish(store, worker, claimed, Released("no such task", looks=1))
+        assert claimed.unknown_releases == 0
+        finish(store, worker, claimed, Released("no such task", unknown_releases=1))
         (claimed,) = claim(store, worker)
         finish(store, worker, claimed, Again(BROKEN, 0))
         (claimed,) = claim(store, worker)
-        assert claimed.looks == 0
+        assert claimed.unknown_releases == 0
 
     def test_a_claim_from_before_a_retry_by_hand_changes_nothing(self, store: Store) -> None:
         worker = join(store)

@@ -23,7 +23,7 @@
 -- `offer` is [queues, skip_paused, limited, deliverable] to make an offer (see `make_offer`), true to keep the current offer,
 -- and false to withdraw it.
 
-local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, END_LOOKS = 1, 2, 3, 4, 5, 6, 7, 8
+local END_ID, END_CLAIM, END_OUTCOME, END_TOOK, END_KEEP, END_WAIT, END_EXCUSE, END_UNKNOWN_RELEASES = 1, 2, 3, 4, 5, 6, 7, 8
 local END_REASON, END_RESULT, END_KIND, END_MESSAGE, END_TRACE = 9, 10, 11, 12, 13
 local END_KEEPS_START, END_LISTENS, END_CONTINUATION, END_CAUSE, END_CHARGES, END_SLACK = 14, 15, 16, 17, 18, 19
 local COOLDOWN_DURATION, CHARGE_UNITS, CHARGE_SPAN = 3, 3, 4
@@ -136,7 +136,7 @@ function Ends.requeue(id, job, ended)
   job[EXCUSED] = job[EXCUSED] + ended[END_EXCUSE]
   -- The outcome 'again' with a cause is a failure that uses no attempt, which SPARED counts.
   if ended[END_CAUSE] and outcome == 'again' then job[SPARED] = (job[SPARED] or 0) + 1 end
-  job[LOOKS] = ended[END_LOOKS] > 0 and ended[END_LOOKS] or nil
+  job[UNKNOWN_RELEASES] = ended[END_UNKNOWN_RELEASES] > 0 and ended[END_UNKNOWN_RELEASES] or nil
   if outcome ~= 'released' or ended[END_TOOK] > 0 then job[EXPIRES] = nil end -- the job has started, so it can no longer expire
   if not ended[END_KEEPS_START] then job[AT_MOST_ONCE] = nil end
   local wait = ended[END_WAIT]

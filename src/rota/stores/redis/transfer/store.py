@@ -83,14 +83,16 @@ def _exported(
     """Build an exported job from its entry in the reply of `dump.lua`. `stored` has the job's logs."""
     job = records.row(reply)
     permits = tuple(sorted((name, key) for name, key in reply.fields.permits or reply.permits or ()))
-    looks = 0 if job.state.final else reply.fields.looks or 0
+    unknown_releases = 0 if job.state.final else reply.fields.unknown_releases or 0
     links = workflows.exported_links(client, job.id) if reply.fields.linked else ()
     ticket = None if job.sequence is None else workflows.ticket(client, job.id, job.sequence)
     kept = workflows.kept_outcomes(client, parent_ids(links))
     claim = reply.fields.start_claim
     start = None if claim is None else Start(job.id, claim, bool(reply.fields.at_most_once))
     own_logs = tuple(logs.rows(job.id, stored))
-    return ExportedJob(job, tuple(records.attempt_rows(attempts, causes)), looks, permits, links, ticket, kept, start, own_logs)
+    return ExportedJob(
+        job, tuple(records.attempt_rows(attempts, causes)), unknown_releases, permits, links, ticket, kept, start, own_logs
+    )
 
 
 def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
@@ -102,7 +104,7 @@ def _encode_job(exported: ExportedJob) -> tuple[object, ...]:
         values[name] = None if value is False else value
     values |= {
         "plain": False,
-        "looks": exported.looks or None,
+        "unknown_releases": exported.unknown_releases or None,
         "partition": job.held_by,
         "permits": exported.permits or None,
         "exact": records.exact_digits(job.due),

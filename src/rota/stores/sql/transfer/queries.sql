@@ -17,7 +17,7 @@ select id, started, at_most_once from rota_jobs where id in :ids and (at_most_on
 -- Import unfinished jobs. A running job is stored as 'queued', because it is its `worker` that makes a job running.
 insert into rota_jobs ({loaded_unfinished_columns}, state, held_limit, held_key, halt, listening, looks, ticket)
 select {row.loaded_unfinished_columns}, case {row.state} when 'running' then 'queued' else {row.state} end, {held_by},
-       nullif({row.halt}, false), nullif({row.listening}, false), {row.looks}, {row.ticket}
+       nullif({row.halt}, false), nullif({row.listening}, false), {row.unknown_releases}, {row.ticket}
 from {each_job}
 
 -- name: load_finished

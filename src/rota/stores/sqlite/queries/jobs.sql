@@ -286,7 +286,7 @@ set state = case when woken and requeued.listens then 'queued'
                else coalesce(:now + requeued.wait, due) end,
     not_before = :now + requeued.own_wait,
     reason = requeued.reason, listening = nullif(requeued.listens, false), woken = null,
-    excused = excused + requeued.excuse, looks = requeued.looks, worker = null, claimed_at = null,
+    excused = excused + requeued.excuse, looks = requeued.unknown_releases, worker = null, claimed_at = null,
     spared = case when requeued.cause = 'call_failed' then coalesce(spared, 0) + 1 else spared end,
     expires_at = case when requeued.unstarted then expires_at end,
     at_most_once = case when requeued.keeps_start then at_most_once end
@@ -296,7 +296,7 @@ from (
            json_extract(value, '$[{end.wait}]') as wait,
            json_extract(value, '$[{end.reason}]') as reason,
            json_extract(value, '$[{end.excused}]') as excuse,
-           json_extract(value, '$[{end.looks}]') as looks,
+           json_extract(value, '$[{end.unknown_releases}]') as unknown_releases,
            json_extract(value, '$[{end.cause}]') as cause,
            json_extract(value, '$[{end.outcome}]') = 'released' and json_extract(value, '$[{end.took}]') = 0 as unstarted,
            json_extract(value, '$[{end.parked}]') as parked,

@@ -73,12 +73,14 @@ FIELDS_BY_STATE: dict[State, dict[str, Any]] = UNFINISHED | {
 every_state = pytest.mark.parametrize("wanted", FIELDS_BY_STATE)
 
 
-def exported(wanted: State = State.QUEUED, attempts: Sequence[AttemptRow] = (), looks: int = 0, **fields: Any) -> ExportedJob:
+def exported(
+    wanted: State = State.QUEUED, attempts: Sequence[AttemptRow] = (), unknown_releases: int = 0, **fields: Any
+) -> ExportedJob:
     """Return a job as exported from another store."""
     usual: dict[str, Any] = {"id": new_id(), "task": "tests.task", "queue": "default", "state": wanted, "priority": 0}
     usual |= {"due": NOW, "created_at": NOW - MINUTE, "claim": 0, "excused": 0, "max_attempts": 5, "args": '{"a":1}'}
     permits = fields.pop("permits", ())
-    return ExportedJob(JobRow(**usual | FIELDS_BY_STATE[wanted] | fields), tuple(attempts), looks, permits)
+    return ExportedJob(JobRow(**usual | FIELDS_BY_STATE[wanted] | fields), tuple(attempts), unknown_releases, permits)
 
 
 def attempt(number: int, outcome: str = "again", failure: Failure | None = BROKEN) -> AttemptRow:
@@ -124,7 +126,7 @@ class Transfers:
         assert [each.job.id for each in store.dump(jobs[2].id, 10)] == [jobs[3].id]
         assert store.dump(jobs[3].id, 10) == []
 
-    def test_a_job_is_dumped_with_its_attempts_and_looks(self, store: Store) -> None:
+    def test_a_job_is_dumped_with_its_attempts_and_unknown_releases(self, store: Store) -> None:
         worker = join(store)
         id = queued(store)
         for number, outcome in enumerate([OUTCOMES["again"], OUTCOMES["snoozed"]]):
@@ -132,9 +134,9 @@ class Transfers:
             finish(store, worker, claimed, outcome, now=NOW + number * MINUTE, took=5)
             store.promote(10, now=NOW + number * MINUTE + SECOND)
         [claimed] = claim(store, worker, now=NOW + 2 * MINUTE)
-        finish(store, worker, claimed, Released("unknown", looks=4), now=NOW + 2 * MINUTE)
+        finish(store, worker, claimed, Released("unknown", unknown_releases=4), now=NOW + 2 * MINUTE)
         [found] = store.dump(None, 10)
-        assert found == ExportedJob(row(store, id), tuple(store.attempts(id)), looks=4)
+        assert found == ExportedJob(row(store, id), tuple(store.attempts(id)), unknown_releases=4)
         assert [each.outcome for each in found.attempts] == ["again", "snoozed", "released"]
 
     def test_a_running_job_is_dumped_with_the_places_that_it_has(self, store: Store) -> None:
@@ -167,7 +169,9 @@ class Transfers:
     def test_a_job_arrives_as_it_was(self, store: Store, wanted: State) -> None:
         worker = "w" if wanted in (State.RUNNING, State.FAILED) else None
         many = [attempt(1), attempt(2, "snoozed", None), attempt(3, "released", Failure("", "shutting down"))]
-        sent = exported(wanted, many, priority=-3, worker=worker, context='{"tenant":"7"}', looks=2 if not wanted.final else 0)
+        sent = exported(
+            wanted, many, priority=-3, worker=worker, context='{"tenant":"7"}', unknown_releases=2 if not wanted.final else 0
+        )
         assert load(store, sent) == 1
         assert dumped(store) == [sent]
         assert row(store, sent.job.id) == sent.job
@@ -270,13 +274,13 @@ class Transfers:
 
     def test_queued_jobs_are_claimed_in_their_order_with_what_they_had(self, store: Store) -> None:
         late, early = exported(due=NOW - 1, key=None), exported(due=NOW - 2, key=None)
-        urgent = exported(priority=1, looks=3, context="{}")
+        urgent = exported(priority=1, unknown_releases=3, context="{}")
         load(store, late, early, urgent)
         assert store.queues() == ["default"]
         worker = join(store)
         claims = claim(store, worker)
         assert ids(claims) == [urgent.job.id, early.job.id, late.job.id]
-        assert (claims[0].claim, claims[0].attempt, claims[0].looks, claims[0].context) == (4, 3, 3, "{}")
+        assert (claims[0].claim, claims[0].attempt, claims[0].unknown_releases, claims[0].context) == (4, 3, 3, "{}")
         assert finish(store, worker, claims[0], OUTCOMES["failed"])
         assert [each.claim for each in store.attempts(urgent.job.id)] == [4]
 

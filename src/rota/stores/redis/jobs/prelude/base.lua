@@ -67,7 +67,7 @@ end
 -- - CLAIM is the number of claims so far, and EXCUSED is how many of them used no attempt. CLAIM - EXCUSED is the attempts
 --   used.
 -- - KEY_WAITING means that the unique key is released at the first claim.
--- - LOOKS is how many times in a row a worker released the job because it did not know the task or its version.
+-- - UNKNOWN_RELEASES is how many times in a row a worker released the job because it did not know the task or its version.
 -- - EXACT holds the digits of a DUE that is too large to be exact as a Lua number, a few centuries from now.
 -- - LINKED means that the job may have *links*, such as those to its parents and steps; see `links.lua`.
 -- - WAITS is the number of links that the job still waits for, and NOT_BEFORE is the job's own due time meanwhile.
@@ -79,7 +79,7 @@ end
 -- - LOSSES counts the attempts that were lost with their worker. SPARED is `Claimed.spared`.
 -- - TASK_VERSION is the version that the job began with.
 local TASK, QUEUE, CLAIM, EXCUSED, PLAIN, ARGS, PRIORITY, MAX_ATTEMPTS, CREATED, STATE, DUE = 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11
-local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, LOOKS, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
+local WORKER, CLAIMED, FINISHED, TOOK, KEY, KEY_WAITING, UNKNOWN_RELEASES, CONTEXT = 12, 13, 14, 15, 16, 17, 18, 19
 local RESULT, REASON, PROGRESS, CANCELLING, PARTITION, PERMITS, EXACT = 20, 21, 22, 23, 24, 25, 26
 local EXPIRES, REPLACED, MAX_DUE = 27, 28, 29
 local WAITS, NOT_BEFORE, SEQUENCE, LINKED = 30, 31, 32, 33

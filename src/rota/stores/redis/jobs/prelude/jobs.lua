@@ -28,7 +28,7 @@ local function load(id)
   end
   if finished then
     job[STATE], job[FINISHED], job[TOOK], job[RESULT] = 'succeeded', finished, took, result
-    job[REASON], job[LOOKS] = nil, nil
+    job[REASON], job[UNKNOWN_RELEASES] = nil, nil
     job.parts = 7
   end
   if permits then
@@ -404,7 +404,8 @@ local function finish_job(id, job, state, reason, took)
   if Unread.is_possible(job) then Unread.report(id, job, false) end
   set_text(id, job, REASON, reason)
   job[STATE], job[FINISHED], job[TOOK] = state, now, took
-  job[CANCELLING], job[LOOKS], job[PARTITION], job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil, nil, nil, nil
+  job[CANCELLING], job[UNKNOWN_RELEASES], job[PARTITION] = nil, nil, nil
+  job[EXPIRES], job[REPLACED], job[MAX_DUE] = nil, nil, nil
   job[START_CLAIM], job[AT_MOST_ONCE] = nil, nil
   index_job(id, job)
   save(id, job)

@@ -77,7 +77,7 @@ local function retry_job(id, job, fresh, restart)
   if FINAL[state] or state == 'scheduled' or job[DUE] > now then job[DUE] = now end
   job[STATE] = 'queued'
   job[EXCUSED] = job[CLAIM]
-  job[LOOKS], job[LOSSES], job[SPARED] = nil, nil, nil
+  job[UNKNOWN_RELEASES], job[LOSSES], job[SPARED] = nil, nil, nil
   if waiting then Links.make_waiting(job) end
   index_job(id, job)
   save(id, job)
