@@ -27,7 +27,7 @@ def act(session: Session, contender: Contender) -> None:
     settings = {"appendonly": "yes", "appendfsync": "everysec", "auto_aof_rewrite_percentage": 0}
     with clustered(usual_version(), **settings) as cluster:
         with Rota(cluster.url(prefix="three")) as app:
-            others = str(app.store.vitals().facts["free_prefixes"]).split(", ")
+            others = str(app.store.health().facts["free_prefixes"]).split(", ")
         one = _busiest(session, contender, cluster, ["one"])
         three = _busiest(session, contender, cluster, ["three", *others])
         third = _busiest(session, contender, cluster, ["third"], share=3)

@@ -67,8 +67,8 @@ def test_an_unknown_name_raises(app: Rota, ignore: str) -> None:
 
 
 def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
-    vitals = StoreHealth(0, ["the disk is slow"], {})
-    [problem] = problems([], [], {}, vitals.warnings, WaitLimits(), 0, names=vitals.names)
+    health = StoreHealth(0, ["the disk is slow"], {})
+    [problem] = problems([], [], {}, health.warnings, WaitLimits(), 0, names=health.names)
     assert (problem.name, problem.text) == ("store", "the disk is slow")
 
 

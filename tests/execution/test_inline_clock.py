@@ -57,7 +57,7 @@ def test_the_claims_own_lease_goes_by_the_stores_clock_too(app: Rota, days: int)
     rescued = []
 
     def body() -> None:
-        left.extend(worker.lease_until - app.store.vitals().now for worker in app.workers())
+        left.extend(worker.lease_until - app.store.health().now for worker in app.workers())
         rescued.extend(app.store.rescue(10).lost)
 
     app.task(name="t")(body)

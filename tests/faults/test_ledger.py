@@ -133,7 +133,7 @@ class Bank:
             self.fleet.freeze(worker)
         frozen = {row.id for row in store.workers() if row.pid in pids}
         self.hire(len(victims) + 1)
-        eventually(lambda: all(row.lease_until < store.vitals().now for row in store.workers() if row.pid in pids))
+        eventually(lambda: all(row.lease_until < store.health().now for row in store.workers() if row.pid in pids))
         store.rescue(500)
 
         def is_settled(row: Any) -> bool:

@@ -156,7 +156,7 @@ def test_a_killed_primary_loses_only_its_last_jobs(cluster: RedisCluster, prefix
             for node in set(cluster.nodes) - {primary}:
                 node.set(cluster_node_timeout=1_000)
             before = eventually(lambda: load.refused)[0]
-        assert app.store.vitals().facts["primary"] == f"{HOST}:{replica.port}"
+        assert app.store.health().facts["primary"] == f"{HOST}:{replica.port}"
         kept = {row.id for row in rows_of(app, load.accepted)}
         lost = [number for number, id in enumerate(load.accepted) if id not in kept]
         assert lost == list(range(before - len(lost), before))
@@ -185,7 +185,7 @@ def test_a_transaction_is_repeated_at_the_new_primary(cluster: RedisCluster, pre
             pass
 
     with closing(open_store(url)) as store:
-        assert len(store.insert(jobs())) == store.vitals().facts["jobs"] == 3 * MAX_PER_SCRIPT
+        assert len(store.insert(jobs())) == store.health().facts["jobs"] == 3 * MAX_PER_SCRIPT
 
 
 def test_subscribers_find_out_that_the_slot_has_moved(cluster: RedisCluster, prefix: str, url: str) -> None:
@@ -248,7 +248,7 @@ def test_any_node_is_a_seed_and_a_dead_one_is_skipped(cluster: RedisCluster, pre
 
 @pytest.mark.parametrize("prefix", ["rota", "shop", "events", "mail"])
 def test_the_facts_name_the_primary_and_prefixes_for_the_others(cluster: RedisCluster, prefix: str, app: Rota) -> None:
-    facts = app.store.vitals().facts
+    facts = app.store.health().facts
     own = cluster.shard(prefix)[0]
     assert facts["primary"] == f"{HOST}:{own.port}"
     others = [cluster.shard(free)[0] for free in str(facts["free_prefixes"]).split(", ")]

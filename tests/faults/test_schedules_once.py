@@ -23,7 +23,7 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
         wait_for_count(lambda: len(app.jobs(limit=1_000)), len(app.jobs(limit=1_000)) + 2)
 
     wrong = 0 if app.url.startswith("sqlite") else 3_600  # a file has no clock but that of its workers
-    began = app.store.vitals().now
+    began = app.store.health().now
     ahead, behind = (fleet.program("fault_hour", str(by), "fault_scheduled", "{}") for by in (wrong, -wrong))
     eventually(lambda: len(app.workers()) == 2 and app.jobs(status="succeeded"))
     two_more()
@@ -36,14 +36,14 @@ def test_each_second_of_the_stores_clock_has_one_job(app: Rota, fleet: Fleet) ->
     moments = sorted(due.values())
     [schedule] = app.schedules()
     assert moments == list(range(moments[0], schedule.next_at, SECOND))
-    assert all(began < due[row.id] <= row.created_at <= app.store.vitals().now for row in rows)
+    assert all(began < due[row.id] <= row.created_at <= app.store.health().now for row in rows)
     assert (schedule.last_at, schedule.missed) == (moments[-1], 0)
 
 
 @pytest.mark.full(unless="postgres")
 def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fleet: Fleet) -> None:
     def now() -> int:
-        return app.store.vitals().now
+        return app.store.health().now
 
     def runs() -> dict[str, list[tuple[int, int]]]:
         found = defaultdict(list)

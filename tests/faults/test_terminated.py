@@ -162,7 +162,7 @@ def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
 
 @contextmanager
 def claims_held_up(url: str, app: Rota) -> Iterator[psycopg.Connection]:
-    schema = app.store.vitals().facts["schema"]
+    schema = app.store.health().facts["schema"]
     with psycopg.connect(url.replace("schema=", "application_name="), autocommit=True) as admin:
         admin.execute(f"""set search_path to "{str(schema).replace('"', '""')}" """)
         admin.execute(

@@ -143,7 +143,7 @@ def fill(url: str, many: int = 30) -> None:
 def _lose(app: Rota) -> None:
     """Have a worker's lease run out while it runs a job, in a place of a limit."""
     store = app.store
-    then = store.vitals().now - AN_HOUR
+    then = store.health().now - AN_HOUR
     worker = WorkerRow(new_id(), "lost one", "elsewhere", 7, ["lost"], ["shop.export"], 1, SECOND, "1")
     store.insert([NewJob(new_id(), "shop.export", "lost", "{}", max_attempts=1) for _ in range(2)], now=then)
     store.join(worker, now=then)

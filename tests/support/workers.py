@@ -63,7 +63,7 @@ def wait_for_count(count: Callable[[], int], total: int, within: float = PATIENC
 
 def rescue_all(app: Rota) -> list[str]:
     """Expire the lease of a live worker, and return the ids of its jobs. A rescue skips a worker in the middle of a query."""
-    return [job.id for job in eventually(lambda: app.store.rescue(10, app.store.vitals().now + 3600 * SECOND).lost)]
+    return [job.id for job in eventually(lambda: app.store.rescue(10, app.store.health().now + 3600 * SECOND).lost)]
 
 
 @contextmanager

@@ -105,7 +105,7 @@ def test_a_batch_whose_reply_was_lost_counts_once(store_url: str, rolled_up: boo
             recorder.flush()
         assert recorder.has_data
         if rolled_up:
-            assert roll_up_pending(history, None, app.store.vitals().now)
+            assert roll_up_pending(history, None, app.store.health().now)
         recorder.lost([job])
         recorder.flush()
         assert app.history().total.lost == 2

@@ -117,7 +117,7 @@ def test_a_rescue_does_not_wait_for_an_open_transaction(postgres_url: str) -> No
         with working(app) as worker:
             job = forget.enqueue()
             eventually(lambda: kept)
-            later = app.store.vitals().now + 3600 * SECOND
+            later = app.store.health().now + 3600 * SECOND
             assert app.store.rescue(10, now=later).lost == []
             assert [each.id for each in app.workers()] == [worker.id]
             kept[0].commit()

@@ -30,7 +30,7 @@ class Stats(Struct, frozen=True):
 def stats(store: Store, now: Micros | None) -> Stats:
     """Return current statistics. They come from several reads, so they are not a consistent snapshot."""
     counts = all_counts(store)
-    health = store.vitals()
+    health = store.health()
     states = dict.fromkeys(State, 0)
     for count in counts:
         states[count.state] += count.jobs

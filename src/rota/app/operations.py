@@ -611,7 +611,7 @@ class Operations:
 
     def paused_tasks(self) -> dict[str, PauseRow]:
         """Return the pause of each paused task, by its name."""
-        return admin.queues.task_pauses(self._admin_store.pauses(), self.now() or self._admin_store.vitals().now)
+        return admin.queues.task_pauses(self._admin_store.pauses(), self.now() or self._admin_store.health().now)
 
     apaused_tasks = async_variant(paused_tasks)
 

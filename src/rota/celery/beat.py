@@ -63,7 +63,7 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
         if job.task != _TASK or (scheduled := SCHEDULE.read(job.context)) is None:
             return
         try:
-            now = store_at(url).vitals().now
+            now = store_at(url).health().now
             if all(
                 each.version == __version__
                 for each in store_at(url).workers()

@@ -127,7 +127,7 @@ class Control:
         return {"error": problem}
 
     def workers(self) -> list[WorkerRow]:
-        now = self._rota.store.vitals().now
+        now = self._rota.store.health().now
         leased = [each for each in self._rota.workers() if TERMINATED in each.tasks and each.lease_until > now]
         marks = values_at(self._url).get([f"{kind}:{each.id}" for each in leased for kind in ("reports", "alive")])
         return [each for each, reports, alive in zip(leased, marks[::2], marks[1::2], strict=True) if alive or not reports]

@@ -50,7 +50,7 @@ def test_a_worker_that_runs_a_job_alone_is_not_stalled(app: Rota) -> None:
     crash(app, 4)
     start(app, "last")
     task.enqueue()
-    assert stalled_workers(app.store, app.stats().counts, app.store.workers(), app.store.vitals().now + 120 * SECOND) == []
+    assert stalled_workers(app.store, app.stats().counts, app.store.workers(), app.store.health().now + 120 * SECOND) == []
 
 
 def test_explain_reports_that_a_claimed_job_may_run_alone(app: Rota) -> None:

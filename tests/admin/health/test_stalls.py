@@ -92,7 +92,7 @@ def test_held_jobs_are_no_stall(store: Store) -> None:
 def test_a_job_that_waits_for_another_is_no_stall(store_url: str) -> None:
     with Rota(store_url) as app:
         app.named("mail").using(after=app.send("other")).enqueue()
-        now = app.store.vitals().now
+        now = app.store.health().now
         worker(app.store, now)
         assert stalls(app.store, now + 120 * SECOND) == []
 

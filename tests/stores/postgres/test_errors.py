@@ -161,11 +161,11 @@ def test_a_worker_whose_connection_may_not_idle_reports_why(url: str) -> None:
 
 def test_transactions_that_postgres_ends_easily_are_warned_of(url: str) -> None:
     direct = slow(url, "default_transaction_isolation=serializable")
-    assert not [warning for warning in direct.vitals().warnings if "isolation" in warning]
+    assert not [warning for warning in direct.health().warnings if "isolation" in warning]
     direct.close()
     pooled = slow(f"{url}&pooler=true", "default_transaction_isolation=serializable")
     assert [
-        warning for warning in pooled.vitals().warnings if "set default_transaction_isolation to 'read committed'" in warning
+        warning for warning in pooled.health().warnings if "set default_transaction_isolation to 'read committed'" in warning
     ]
     assert isinstance(pooled, SqlStore)
     database = pooled._database

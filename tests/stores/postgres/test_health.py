@@ -41,8 +41,8 @@ def admin(url: str) -> Iterator[Admin]:
 
 def warnings(url: str, **options: object) -> dict[StoreWarning, str]:
     with closing(open_store(url, **options)) as store:
-        vitals = store.vitals()
-    return {vitals.names[text]: text for text in vitals.warnings}
+        health = store.health()
+    return {health.names[text]: text for text in health.warnings}
 
 
 @pytest.mark.slow

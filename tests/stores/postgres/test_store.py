@@ -1,4 +1,4 @@
-"""What is Postgres's alone: round trips, rings, refusals in the middle of a transaction, and what its vitals tell."""
+"""What is Postgres's alone: round trips, rings, refusals in the middle of a transaction, and what its health reports."""
 
 from __future__ import annotations
 
@@ -262,21 +262,21 @@ def test_a_deadlock_is_run_again(store: Store) -> None:
 
 
 def test_the_health_facts_have_location_and_size(store: Store, store_url: str) -> None:
-    vitals = store.vitals()
-    assert vitals.facts["store"] == "postgres"
-    assert vitals.facts["schema"] == database_of(store)._queries.schema
-    assert vitals.now > 1_700_000_000 * SECOND
+    health = store.health()
+    assert health.facts["store"] == "postgres"
+    assert health.facts["schema"] == database_of(store)._queries.schema
+    assert health.now > 1_700_000_000 * SECOND
 
 
 def test_a_server_that_may_lose_jobs_is_warned_about(store_url: str) -> None:
     store = open_store(f"{store_url}&{urlencode({'options': '-c synchronous_commit=off'}, quote_via=quote)}")
-    assert any("synchronous_commit is off" in warning for warning in store.vitals().warnings)
+    assert any("synchronous_commit is off" in warning for warning in store.health().warnings)
     store.close()
 
 
 def test_a_server_with_hardly_a_connection_left_is_warned_about(store: Store, postgres_server: PostgresServer) -> None:
     def warned() -> bool:
-        return any("connections are in use" in warning for warning in store.vitals().warnings)
+        return any("connections are in use" in warning for warning in store.health().warnings)
 
     with ExitStack() as clients:
         first = clients.enter_context(postgres_server.connect())
@@ -295,6 +295,6 @@ def test_a_transaction_that_keeps_vacuum_from_its_work_is_named(
     with psycopg.connect(store_url.split("&schema=")[0], application_name="report") as other:
         other.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
         other.execute("select 1")
-        [warning] = [warning for warning in store.vitals().warnings if "a transaction of" in warning]
+        [warning] = [warning for warning in store.health().warnings if "a transaction of" in warning]
         assert f"(report, process {other.info.backend_pid})" in warning
-    assert not [warning for warning in store.vitals().warnings if "report" in warning]
+    assert not [warning for warning in store.health().warnings if "report" in warning]

@@ -195,7 +195,7 @@ def test_a_replica_takes_no_writes(server: RedisServer) -> None:
         with closing(open_store(replica.url(password="secret"))) as other:
             with pytest.raises(StoreUnavailable, match=r"is a read-only replica .*: point the URL at the primary"):
                 other.insert([job()])
-            assert any("is a read-only replica" in warning for warning in other.vitals().warnings)
+            assert any("is a read-only replica" in warning for warning in other.health().warnings)
 
 
 def test_sentinels_that_do_not_know_the_service_are_distinguished_from_a_server_that_is_unavailable() -> None:

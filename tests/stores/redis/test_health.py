@@ -30,7 +30,7 @@ def store(server: RedisServer) -> Iterator[Store]:
 
 
 def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
-    assert store.vitals().warnings == []
+    assert store.health().warnings == []
 
 
 @pytest.mark.parametrize(
@@ -49,12 +49,12 @@ def test_settings_that_lose_or_refuse_jobs_are_reported(
     store.open()  # a full server refuses to create a store
     server.set(**wrong)
     try:
-        vitals = store.vitals()
+        health = store.health()
     finally:
         server.set(**right)
-    [warning] = [text for text in vitals.warnings if vitals.names[text] != "memory-full"]
+    [warning] = [text for text in health.warnings if health.names[text] != "memory-full"]
     assert told in warning
-    assert warning in vitals.names
+    assert warning in health.names
 
 
 @pytest.mark.parametrize("policy", ["volatile-lru", "volatile-lfu", "volatile-random", "volatile-ttl"])
@@ -75,7 +75,7 @@ def test_a_server_that_keeps_its_settings_to_itself_is_not_suspected(server: Red
     server.set(appendonly="no")
     try:
         with closing(open_store(server.url(user="hosted", password="any"))) as store:
-            [warning] = store.vitals().warnings
+            [warning] = store.health().warnings
     finally:
         server.set(appendonly="yes")
     assert "last snapshot" in warning
@@ -95,7 +95,7 @@ def test_check_reports_a_hidden_eviction_policy_as_unknown(server: RedisServer, 
 
 
 def test_facts_have_the_server_version_and_memory_use(store: Store) -> None:
-    facts = store.vitals().facts
+    facts = store.health().facts
     assert str(facts["server"]).startswith("Valkey 9")
     assert (facts["store"], facts["prefix"], facts["jobs"]) == ("redis", "rota", 0)
     assert int(facts["memory_bytes"]) > 0

@@ -194,7 +194,7 @@ def test_after_a_busy_day_and_its_purge_nothing_is_left_of_jobs_workers_and_limi
         assert names(keys, OF_STATES + "|(job|texts|attempts):.*") == set()
         lasting = names(keys, "history:.*") | {"version", "tasks"}
         assert names(keys) <= names(keys, OF_LIMITS) | lasting  # rate limits remember their last start
-        app.store.prune({}, 1, store.vitals().now + DAY)
+        app.store.prune({}, 1, store.health().now + DAY)
         assert names(keys) == lasting
 
 
@@ -216,7 +216,7 @@ def test_days_that_are_alike_leave_no_more_than_the_first(server: RedisServer, s
                 pass
             store.change(Transition.DELETE, [row.id for row in store.find(Filter((State.QUEUED,)), 1_000)])
             app.purge(succeeded=0, failed=0, cancelled=0)
-            app.store.prune({}, 1, store.vitals().now + DAY)
+            app.store.prune({}, 1, store.health().now + DAY)
         sizes.append((len(names(keys)), sum(each for each in members(keys).values())))
     assert sizes == [sizes[0]] * 3
 

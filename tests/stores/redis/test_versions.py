@@ -205,7 +205,7 @@ def look_and_change(app: Rota, done: Bodies) -> None:
 
 
 def now_of(app: Rota) -> int:
-    return app.store.vitals().now
+    return app.store.health().now
 
 
 def keys(server: RedisServer) -> set[str]:
@@ -228,7 +228,7 @@ def test_fifty_threads_share_a_few_connections(redis_server: RedisServer) -> Non
         with ThreadPoolExecutor(threads) as pool:
             list(pool.map(insert, range(threads)))
         assert redis_server.info("stats")["total_connections_received"] - before <= most
-        assert store.vitals().facts["jobs"] == threads * 10
+        assert store.health().facts["jobs"] == threads * 10
         workers = [joined(store)]
         store.change(Transition.DELETE, [job.id for job in store.claim(ClaimRequest(workers[0], ("default",), 1_000))])
         store.leave(workers[0])

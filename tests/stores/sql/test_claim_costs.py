@@ -51,7 +51,7 @@ def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: 
     with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)
-        schema = str(store.vitals().facts["schema"])
+        schema = str(store.health().facts["schema"])
         store.close()
         for name, queues in ASKED.items():
             before = rows_read(postgres_server, schema)
@@ -67,7 +67,7 @@ def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: P
     with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)
-        schema = str(store.vitals().facts["schema"])
+        schema = str(store.health().facts["schema"])
         full = DeclaredLimits({"mail": {"concurrency": 1_000}})
         store.insert(NewJob(new_id(), "mail", "mail", "[[],{}]") for _ in range(2_000))
         while len(store.admit(ClaimRequest(worker, ("mail",), 500, 500), full).claimed):

@@ -128,7 +128,7 @@ def test_it_works_without_a_write_ahead_log(path: Path, url: str) -> None:
     store = open_store(url, journal="delete")
     [added] = store.insert([job()])
     assert [claimed.id for claimed in store.claim(ClaimRequest(worker(store), ("q",), 1))] == [added.id]
-    assert store.vitals().facts["journal"] == "delete"
+    assert store.health().facts["journal"] == "delete"
     assert not Path(f"{path}-wal").exists()
     store.close()
 

@@ -49,7 +49,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "queues": lambda store, id: store.queues(),
     "workers": lambda store, id: store.workers(),
     "declared": lambda store, id: store.declared("t"),
-    "vitals": lambda store, id: store.vitals(),
+    "health": lambda store, id: store.health(),
     "prunable": lambda store, id: store.prunable({State.SUCCEEDED: 0}),
     "prune": lambda store, id: store.prune({State.FAILED: 0}, 1),
     "promote": lambda store, id: store.promote(1),
@@ -177,11 +177,11 @@ def test_the_size_of_the_log_is_reported_and_warned_of_while_someone_pins_it(pat
         reader.execute("begin")
         reader.execute("select count(*) from rota_jobs").fetchone()
         store.insert(NewJob(new_id(), "t", "q", "x" * 1000) for _ in range(1_000))
-        assert store.vitals().facts["wal_bytes"] == log.stat().st_size > 1_000_000
-        assert store.vitals().warnings == []
+        assert store.health().facts["wal_bytes"] == log.stat().st_size > 1_000_000
+        assert store.health().warnings == []
         os.truncate(log, 300 << 20)  # as if it had grown to that: what follows its last transaction means nothing to SQLite
-        [warning] = store.vitals().warnings
-        assert list(store.vitals().names.values()) == ["wal-size"]
+        [warning] = store.health().warnings
+        assert list(store.health().names.values()) == ["wal-size"]
         assert f"{log} has 300 MB" in warning
     store.insert([NewJob(new_id(), "t", "q", "[[],{}]")])
     assert [count.jobs for count in store.counts()] == [1_001]

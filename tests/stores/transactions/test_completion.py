@@ -76,7 +76,7 @@ def test_an_attempt_that_lost_its_job_is_refused(shop: Shop, on: On) -> None:
                 await finish(own)
 
         app = shop.app
-        app.store.rescue(10, now=app.store.vitals().now + 3600 * SECOND)
+        app.store.rescue(10, now=app.store.health().now + 3600 * SECOND)
         with pytest.raises(LeaseLost, match="lost its lease, and the job is queued"):
             on(use)
 

@@ -132,7 +132,7 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
                 app.get(leaders[0]).cancel()  # the call goes on for its other items, so it does not ignore that
                 assert "only once all its items are cancelled" in str(app.explain(leaders[0]))
                 assert "restart worker" not in str(app.explain(leaders[0]))
-                later = app.store.vitals().now + 2 * HOUR * SECOND
+                later = app.store.health().now + 2 * HOUR * SECOND
                 [hung] = eventually(lambda: _hangs(app, later), PATIENCE)
                 assert (hung.name, hung.jobs, hung.job) == ("long-running", 1, leaders[0])
             finally:

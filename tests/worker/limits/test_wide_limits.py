@@ -110,7 +110,7 @@ def test_a_cooldown_also_stops_workers_that_prefetch(app: Rota) -> None:
     jobs = call.enqueue_many([(number == 300,) for number in range(1_500)])
     with working(app, concurrency=2):
         eventually(jobs[300].attempts)
-        cooling_at = app.store.vitals().now
+        cooling_at = app.store.health().now
         jobs.append(call.enqueue(False))
         eventually(lambda: jobs[-1].refresh().status is State.HELD and all_free(app))
     rows = app.store.get([job.id for job in jobs])

@@ -96,7 +96,7 @@ def check(
         problems = [replace(each, text=with_program(each.text, app._program())) for each in found]
         paused = [queue for queue in app.queues() if queue.paused]
         tasks = [] if as_json else list(app.paused_tasks())
-        return _Report(problems, paused, tasks, current_time(app), app.store.vitals().facts)
+        return _Report(problems, paused, tasks, current_time(app), app.store.health().facts)
 
     if stores:
         ctx.exit(0 if _check_all(open_stores(ctx, stores), read, as_json) else 1)

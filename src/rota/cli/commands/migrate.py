@@ -137,7 +137,7 @@ def _print_plan(app: Rota, pending: Sequence[Migration], new: bool) -> None:
 def _describe_current(app: Rota) -> str:
     """Describe a schema or key layout that has no pending migrations."""
     store = app.store
-    facts = store.vitals().facts
+    facts = store.health().facts
     kind, are = ("layout", "is") if "layout" in facts else ("tables", "are")
     found = facts.get(kind)
     newest = found if found is None else max(int(name.split("_")[0]) for name, _ in app.schema())

@@ -205,7 +205,7 @@ def has_tables(url: str) -> bool:
 def current_time(app: Rota) -> Micros:
     """Return the time that decides when jobs are due: from the app's clock if it has one, otherwise from the store."""
     now = app.now()
-    return app.store.vitals().now if now is None else now
+    return app.store.health().now if now is None else now
 
 
 def _option(name: str, metavar: str, help: str) -> Callable[[F], F]:

@@ -126,11 +126,11 @@ class JobAdmin(Protocol):
         """Count the jobs that `prune` would delete if it had no `limit`."""
 
     @abstractmethod
-    def vitals(self) -> StoreHealth:
+    def health(self) -> StoreHealth:
         """Return the store's clock, size and warnings."""
 
     def full_disk(self) -> str | None:
-        """Return a warning if a trial write finds the disk full. Only health checks call this: it costs more than `vitals`."""
+        """Return a warning if a trial write finds the disk full. Only health checks call this: it costs more than `health`."""
         return None
 
     def repair(self, now: Micros | None = None) -> Generator[RepairProgress, None, None]:

@@ -60,18 +60,18 @@ class Lifetime:
         assert clone.url == store.url
         clone.close()
 
-    def test_vitals_tell_the_clock_and_the_size(self, store: Store) -> None:
-        health = store.vitals()
+    def test_health_reports_the_clock_and_the_size(self, store: Store) -> None:
+        health = store.health()
         assert abs(health.now - machine_now()) < 60 * SECOND
         assert health.facts["store"]
         assert all(isinstance(warning, str) and warning for warning in health.warnings)
 
     def test_without_a_chosen_now_the_clock_of_the_store_counts(self, store: Store) -> None:
-        before = store.vitals().now
+        before = store.health().now
         id = queued(store, now=None)  # type: ignore[arg-type]
         (row,) = store.get([id])
-        assert before <= row.created_at <= store.vitals().now
-        assert before <= row.due <= store.vitals().now
+        assert before <= row.created_at <= store.health().now
+        assert before <= row.due <= store.health().now
 
     @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system has no fork")
     def test_a_forked_child_opens_anew_and_leaves_its_parents_connections_alone(self, store: Store) -> None:

@@ -34,7 +34,7 @@ def run_repair(store: Store, now: int = NOW) -> None:
 
 
 def told(store: Store) -> list[str]:
-    return [said for said in store.vitals().warnings if "keys of this store were deleted" in said]
+    return [said for said in store.health().warnings if "keys of this store were deleted" in said]
 
 
 def numbers(store: Store) -> dict[tuple[str, str, str], int]:

@@ -19,7 +19,7 @@ pytestmark = pytest.mark.slow
 
 
 def test_a_repair_is_reported_for_a_day(store: Store, keys: Redis) -> None:
-    now = store.vitals().now
+    now = store.health().now
     jobs = [queued(store, now=now) for _ in range(3)]
     keys.delete(job_key(jobs[0]))
     assert ids(claim(store, join(store, now=now), now=now)) == jobs[1:]

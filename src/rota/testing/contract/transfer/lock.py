@@ -107,7 +107,7 @@ class TransferLocks:
         lock = replace(OUTGOING, source="sqlite:///it's.db", target='postgresql://h/"d" %s $1 :x \\')
         store.acquire_transfer_lock(lock)
         assert store.transfer_lock() == lock
-        assert lock.words in store.vitals().warnings
+        assert lock.words in store.health().warnings
         assert "it's" not in lock.words
         with pytest.raises(StoreSealed) as refused:
             queued(store)
