@@ -183,9 +183,9 @@ def claims(n: int) -> None:
     for number in range(n + WARM_UP):
         took = {}
         for name, store in stores.items():
-            ends = ended(held[name])
+            completions = ended(held[name])
             start = time.monotonic_ns()
-            held[name] = store.finish(WORKER, ends, ask).claimed
+            held[name] = store.finish(WORKER, completions, ask).claimed
             took[name] = time.monotonic_ns() - start
             assert len(held[name]) == 100
         if number >= WARM_UP:

@@ -130,8 +130,8 @@ def test_of_many_failures_none_is_dropped_before_its_time(store_url: str, clock:
         worker = joined(app)
         broken = Failed(Failure("E", "m"))
         while claims := app.store.claim(ClaimRequest(worker, ("default",), 2_000), app.now()):
-            ends = [Completion(claim.id, claim.claim, broken) for claim in claims]
-            assert len(app.store.finish(worker, ends, None, app.now()).counted) == len(claims)
+            completions = [Completion(claim.id, claim.claim, broken) for claim in claims]
+            assert len(app.store.finish(worker, completions, None, app.now()).counted) == len(claims)
         clock.forward(36_000 * DAY)
         app.purge()
         assert app.stats().states[State.FAILED] == MANY

@@ -162,8 +162,10 @@ class Promises:
     def call(self, link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         """Make a worker's call on the store, and check the fence and the leases."""
         now = self._kernel.now
-        ends = args[1] if name == "finish" else ()
-        stale = {end.id for end in ends} - {end.id for end in ends if self.holds(Run(end.id, end.claim, args[0], now))}
+        completions = args[1] if name == "finish" else ()
+        stale = {end.id for end in completions} - {
+            end.id for end in completions if self.holds(Run(end.id, end.claim, args[0], now))
+        }
         result = method(*args)
         self.calls[name] += 1
         if name == "finish":
@@ -186,8 +188,8 @@ class Promises:
                 self._held_at.setdefault(row.id, now)
         if isinstance(reserved := result.starts if name == "admit" else result, Reserved):
             self._check_spacing(reserved)
-        if ends:
-            outcomes = [f"{self.specs[end.id].number} {type(end.outcome).__name__}" for end in ends]
+        if completions:
+            outcomes = [f"{self.specs[end.id].number} {type(end.outcome).__name__}" for end in completions]
             self.note(f"{link.process.name} writes {sorted(outcomes)}")
         if name in ("join", "leave") or (name == "reconcile" and result) or (name == "rescue" and result.lost):
             self.note(f"{link.process.name} calls {name}")

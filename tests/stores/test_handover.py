@@ -22,14 +22,16 @@ def start_one_of_two(store: Store, worker: str, tenants: int) -> tuple[list[Comp
     put(store, *jobs)
     running = admit_all(store, worker, PER_TENANT, slots=len(jobs))
     assert ids(running) == [each.id for each in jobs[::2]]
-    ends = [Completion(each.id, each.claim, Succeeded(), permits=((NAME, str(key)),)) for key, each in enumerate(running)]
-    return ends, [each.id for each in jobs[1::2]]
+    completions = [
+        Completion(each.id, each.claim, Succeeded(), permits=((NAME, str(key)),)) for key, each in enumerate(running)
+    ]
+    return completions, [each.id for each in jobs[1::2]]
 
 
-def hand_over(store: Store, worker: str, ends: list[Completion]) -> list[Claimed]:
+def hand_over(store: Store, worker: str, completions: list[Completion]) -> list[Claimed]:
     with open_channel(store) as channel:
         channel.post(
-            worker, ends, ClaimRequest(worker, ("default",), 9, handover=Handover((NAME,), {NAME: (1, ("mail",))})), NOW
+            worker, completions, ClaimRequest(worker, ("default",), 9, handover=Handover((NAME,), {NAME: (1, ("mail",))})), NOW
         )
         return next_result(channel).claimed
 

@@ -134,19 +134,19 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
         def open_channel(self) -> Picky:
             return Picky(self._store.open_channel(), self._plan)  # type: ignore[arg-type]
 
-        def post(self, worker: str, ends: Any, *rest: Any) -> Any:
-            self._bad = any(getattr(end.outcome, "result", None) == "7" for end in ends)
-            return None if self._bad else self._store.post(worker, ends, *rest)  # type: ignore[attr-defined]
+        def post(self, worker: str, completions: Any, *rest: Any) -> Any:
+            self._bad = any(getattr(end.outcome, "result", None) == "7" for end in completions)
+            return None if self._bad else self._store.post(worker, completions, *rest)  # type: ignore[attr-defined]
 
         def answered(self) -> Any:
             if self._bad:
                 raise RuntimeError("not these")
             return self._store.answered()  # type: ignore[attr-defined]
 
-        def finish(self, worker: str, ends: Any, *rest: Any) -> Any:
-            if any(getattr(end.outcome, "result", None) == "7" for end in ends):
+        def finish(self, worker: str, completions: Any, *rest: Any) -> Any:
+            if any(getattr(end.outcome, "result", None) == "7" for end in completions):
                 raise RuntimeError("not this one")
-            return self._store.finish(worker, ends, *rest)
+            return self._store.finish(worker, completions, *rest)
 
     jobs = quick.enqueue_many([(number,) for number in range(20)])
     true = app.store

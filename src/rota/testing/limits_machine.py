@@ -168,13 +168,13 @@ class LimitsMachine(RuleBasedStateMachine):
         ids = list(self.running)
         chosen = {ids[number % len(ids)] for number in which}
         worker = self.running[min(chosen)][0]
-        ends = [
+        completions = [
             Completion(id, self.running[id][1].claim, outcome, keep=keep, permits=self.running[id][2])
             for id in sorted(chosen)
             if self.running[id][0] == worker
         ]
-        assert self.store.finish(worker, ends, now=self.now).counted == {end.id for end in ends}
-        self._ended([end.id for end in ends])
+        assert self.store.finish(worker, completions, now=self.now).counted == {end.id for end in completions}
+        self._ended([end.id for end in completions])
 
     @precondition(lambda self: self.running)
     @rule(which=st.integers(0, 9), duration=st.sampled_from((SECOND, 40 * SECOND)))

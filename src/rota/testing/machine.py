@@ -209,12 +209,12 @@ class StoreMachine(RuleBasedStateMachine):
     def _finish(self, chosen: list[Claim], outcome: Outcome, keep: bool = True, request: ClaimRequest | None = None) -> None:
         """Write the outcome for the chosen claims that belong to the same worker as the first."""
         worker = chosen[0][0]
-        ends = [
+        completions = [
             Completion(id, claim, outcome, keep=keep)
             for id, claim in {id: claim for by, id, claim in chosen if by == worker}.items()
         ]
-        result = self.store.finish(worker, ends, request, now=self.now)
-        assert result.counted == self.model.finish(worker, ends, self.now)
+        result = self.store.finish(worker, completions, request, now=self.now)
+        assert result.counted == self.model.finish(worker, completions, self.now)
         expected = self.model.claim(request) if request else []
         assert [(each.id, each.claim, each.attempt) for each in result.claimed] == [
             (job.id, job.claim, job.attempt) for job in expected

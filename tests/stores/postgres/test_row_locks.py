@@ -340,10 +340,10 @@ def test_stale_outcomes_do_not_wait_for_the_current_claim(store, rival, own_work
     worker = join(store)
     one, two = running(store, worker), running(store, worker)
     number = 0 if own_worker else 1
-    ends = [Completion(one.id, number, Succeeded()), Completion(two.id, number, OUTCOMES["again"])]
+    completions = [Completion(one.id, number, Succeeded()), Completion(two.id, number, OUTCOMES["again"])]
     stale = worker if own_worker else join(store)
     rival.run("select from rota_jobs for update")
-    assert not rival.does_not_delay(store.finish, stale, ends).counted
+    assert not rival.does_not_delay(store.finish, stale, completions).counted
 
 
 @pytest.mark.parametrize("rotation", [None, Rotation(True)], ids=["oldest first", "in turns"])

@@ -124,8 +124,8 @@ def test_finishing_and_claiming_is_one_round_trip(store: Store) -> None:
     store.insert([job() for _ in range(20)])
     claimed = store.claim(ClaimRequest(me, ("q",), 10))
     failure = Failed(Failure("E", "m"))
-    ends = [Completion(each.id, each.claim, failure if n % 2 else Succeeded()) for n, each in enumerate(claimed)]
-    assert round_trips(store, lambda: store.finish(me, ends, ClaimRequest(me, ("q",), 10))) == 1
+    completions = [Completion(each.id, each.claim, failure if n % 2 else Succeeded()) for n, each in enumerate(claimed)]
+    assert round_trips(store, lambda: store.finish(me, completions, ClaimRequest(me, ("q",), 10))) == 1
 
 
 def test_two_schemas_do_not_wake_each_other(postgres_server: PostgresServer, store: Store) -> None:
@@ -177,8 +177,11 @@ def test_null_bytes_in_a_failure_do_not_stop_a_batch(store: Store) -> None:
     me = worker(store)
     store.insert([job(), job()])
     one, two = store.claim(ClaimRequest(me, ("q",), 2))
-    ends = [Completion(one.id, 1, Failed(Failure("E\0", "m\0\ud800", "t\0"))), Completion(two.id, 1, Succeeded('"a\\u0000b"'))]
-    assert store.finish(me, ends).counted == {one.id, two.id}
+    completions = [
+        Completion(one.id, 1, Failed(Failure("E\0", "m\0\ud800", "t\0"))),
+        Completion(two.id, 1, Succeeded('"a\\u0000b"')),
+    ]
+    assert store.finish(me, completions).counted == {one.id, two.id}
     assert {row.id: row.result for row in store.get([one.id, two.id])} == {one.id: None, two.id: '"a\\u0000b"'}
     [attempt] = store.attempts(one.id)
     assert attempt.failure is not None

@@ -161,8 +161,8 @@ def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> N
         with pytest.raises(StoreUnavailable, match="out of memory"):
             store.insert([job() for _ in range(5_000)])
         assert store.heartbeat(me, [Report(each.id, each.claim, "1") for each in mine]).alive
-        ends = [Completion(mine[0].id, 1, Succeeded()), Completion(mine[1].id, 1, Again(Failure("E", "it broke"), 1))]
-        turn = store.finish(me, ends, ask)
+        completions = [Completion(mine[0].id, 1, Succeeded()), Completion(mine[1].id, 1, Again(Failure("E", "it broke"), 1))]
+        turn = store.finish(me, completions, ask)
         assert (len(turn.counted), len(turn.claimed)) == (2, 2)
         store.leave(gone)
         store.expire(dead)

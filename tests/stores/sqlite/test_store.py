@@ -198,8 +198,8 @@ def test_a_full_disk_refuses_clearly_and_loses_nothing(store: Store) -> None:
         store.insert([job(), NewJob(new_id(), "t", "q", "[" + "1," * 500_000 + "1]")])
     assert [count.state for count in store.counts()] == [State.RUNNING]
     writer.execute("pragma max_page_count = 1000000")
-    ends = [Completion(each.id, each.claim, Succeeded()) for each in claimed]
-    assert len(store.finish(me, ends).counted) == 10
+    completions = [Completion(each.id, each.claim, Succeeded()) for each in claimed]
+    assert len(store.finish(me, completions).counted) == 10
 
 
 @pytest.mark.slow

@@ -487,7 +487,7 @@ def as_json(value: object) -> str:
 
 def _batch(worker: str, completions: Mapping[str, object], now: Micros | None) -> Params:
     """Return the parameters of a query that takes one entry for each job, by id."""
-    return {"worker": worker, "ids": list(completions), "ends": as_json(completions), "now": now}
+    return {"worker": worker, "ids": list(completions), "completions": as_json(completions), "now": now}
 
 
 def _with_failure(end: End, failure: Failure) -> End:

@@ -96,12 +96,12 @@ class Extremes:
         put(store, *jobs)
         one, two, three = claim(store, worker)
         assert {each.args for each in (one, two, three)} == {big}
-        ends = [
+        completions = [
             Completion(one.id, 1, Succeeded(big)),
             Completion(two.id, 1, Succeeded()),
             Completion(three.id, 1, Failed(Failure("E", "m", big))),
         ]
-        assert len(store.finish(worker, ends, now=NOW).counted) == 3
+        assert len(store.finish(worker, completions, now=NOW).counted) == 3
         assert row(store, one.id).result == big
         assert store.attempts(three.id)[0].failure == Failure("E", "m", big)
 

@@ -107,11 +107,11 @@ class Outcomes:
     def test_a_final_job_that_is_not_kept_is_gone(self, store: Store, outcome: str) -> None:
         worker = join(store)
         kept, dropped = running(store, worker), running(store, worker)
-        ends = [
+        completions = [
             Completion(kept.id, kept.claim, OUTCOMES[outcome]),
             Completion(dropped.id, dropped.claim, OUTCOMES[outcome], keep=False),
         ]
-        assert store.finish(worker, ends, now=NOW).counted == {kept.id, dropped.id}
+        assert store.finish(worker, completions, now=NOW).counted == {kept.id, dropped.id}
         assert (state(store, kept.id), state(store, dropped.id)) == (outcome, None)
         assert store.attempts(dropped.id) == []
 
@@ -125,8 +125,8 @@ class Outcomes:
     def test_outcomes_of_every_kind_are_written_together(self, store: Store) -> None:
         worker = join(store)
         claims = {name: running(store, worker) for name in OUTCOMES}
-        ends = [Completion(claimed.id, claimed.claim, OUTCOMES[name]) for name, claimed in claims.items()]
-        assert store.finish(worker, ends, now=NOW) == FinishResult(frozenset(end.id for end in ends), [])
+        completions = [Completion(claimed.id, claimed.claim, OUTCOMES[name]) for name, claimed in claims.items()]
+        assert store.finish(worker, completions, now=NOW) == FinishResult(frozenset(end.id for end in completions), [])
         states = {name: state(store, claimed.id) for name, claimed in claims.items()}
         expected = {"again": "scheduled", "snoozed": "scheduled", "released": "queued"}
         assert states == {name: expected.get(name, name) for name in OUTCOMES}
@@ -211,12 +211,12 @@ class Outcomes:
         worker = join(store)
         good, stale, unknown = running(store, worker), running(store, worker), new()
         finish(store, worker, stale, Succeeded("1"))
-        ends = [
+        completions = [
             Completion(stale.id, stale.claim, OUTCOMES["failed"]),
             Completion(good.id, good.claim, Succeeded()),
             Completion(unknown.id, 1, Succeeded()),
         ]
-        assert store.finish(worker, ends, now=NOW).counted == {good.id}
+        assert store.finish(worker, completions, now=NOW).counted == {good.id}
         assert (row(store, stale.id).result, state(store, good.id), state(store, unknown.id)) == ("1", "succeeded", None)
 
     @pytest.mark.parametrize("result", [None, "7"])
@@ -228,11 +228,11 @@ class Outcomes:
         assert ids(claim(store, worker)) == [again.id]
         one, other = running(store, worker), running(store, worker)
         jobs = (done, one, again, foreign, other)
-        ends = [Completion(job.id, job.claim, Succeeded(result), took) for took, job in enumerate(jobs)]
-        assert store.finish(worker, ends, now=NOW).counted == {one.id, other.id}
+        completions = [Completion(job.id, job.claim, Succeeded(result), took) for took, job in enumerate(jobs)]
+        assert store.finish(worker, completions, now=NOW).counted == {one.id, other.id}
         assert [state(store, job.id) for job in jobs] == ["succeeded", "succeeded", "running", "running", "succeeded"]
         assert [row(store, job.id).took for job in (done, one, other)] == [9, 1, 4]
-        assert store.finish(worker, ends, now=NOW).counted == set()
+        assert store.finish(worker, completions, now=NOW).counted == set()
 
     def test_a_success_without_a_result_keeps_all_else_that_one_with_a_result_keeps(self, store: Store) -> None:
         worker = join(store)

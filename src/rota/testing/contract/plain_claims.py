@@ -15,13 +15,15 @@ from rota.testing.contract.limits.helpers import MAIL, ONE, RATE, admit_all, com
 
 
 def _claim(
-    store: Store, worker: str, limit: int, ends: Sequence[Completion] = (), now: Micros = NOW, queues: int = 1
+    store: Store, worker: str, limit: int, completions: Sequence[Completion] = (), now: Micros = NOW, queues: int = 1
 ) -> FinishResult:
     names = ("default", *(f"empty{number}" for number in range(1, queues)))
     with open_channel(store) as channel:
         if not getattr(channel, "claims_plain", False):
             pytest.skip("the store's channel does not claim plain jobs under limits")
-        channel.post(worker, ends, ClaimRequest(worker, names, limit, plain_only=PlainOnly((MAIL, RATE), ("mail",), True)), now)
+        channel.post(
+            worker, completions, ClaimRequest(worker, names, limit, plain_only=PlainOnly((MAIL, RATE), ("mail",), True)), now
+        )
         return next_result(channel)
 
 

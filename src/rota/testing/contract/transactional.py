@@ -106,8 +106,8 @@ class TransactionalCompletion:
         again, succeeded = running(store, worker), running(store, worker)
         for job in (again, succeeded):
             change(store, Transition.CANCEL, job.id)
-        ends = [Completion(again.id, 1, OUTCOMES["again"]), Completion(succeeded.id, 1, Succeeded())]
-        assert store.finish_after(worker, ends, now=NOW).counted == {again.id, succeeded.id}
+        completions = [Completion(again.id, 1, OUTCOMES["again"]), Completion(succeeded.id, 1, Succeeded())]
+        assert store.finish_after(worker, completions, now=NOW).counted == {again.id, succeeded.id}
         assert (state(store, again.id), state(store, succeeded.id)) == (State.CANCELLED, State.SUCCEEDED)
 
     def test_nothing_to_look_at_is_fine(self, store: Store) -> None:

@@ -21,7 +21,7 @@ _PARAMETER = re.compile(r"(?:\bin )?(?<!:):([a-z_]+)")
 _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}").fullmatch
 
 _TYPES = {
-    **dict.fromkeys(("ends", "held", "jobs", "reports", "positions"), "jsonb"),
+    **dict.fromkeys(("completions", "held", "jobs", "reports", "positions"), "jsonb"),
     **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits", "places"), "jsonb"),
     **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting", "skip_paused"), "boolean"),
     **dict.fromkeys(("takes_requests", "quiet", "keeps_escaped", "shielded", "has_steps"), "boolean"),

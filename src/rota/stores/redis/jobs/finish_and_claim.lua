@@ -1,11 +1,11 @@
 -- flags: none
--- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, ends, queues, limit, cooldowns, max_bytes,
+-- Record the outcomes of attempts and claim jobs: [now, worker, succeeded, completions, queues, limit, cooldowns, max_bytes,
 -- skip_paused, handover, skip_tasks, offer, plain_only].
 --
 -- `succeeded` has the successful attempts whose jobs stay in the store, as four parallel lists: [ids, claims, tooks, results].
--- A "took" is the duration of an attempt. Every other completion is in `ends`, as an array of the fields named END_… below.
--- An entry of `cooldowns` is [name, key, duration], and an entry of a completion's END_CHARGES is [name, key, units, span]. In
--- both, the name and the key identify a limit's partition.
+-- A "took" is the duration of an attempt. Every other completion is in `completions`, as an array of the fields named END_…
+-- below. An entry of `cooldowns` is [name, key, duration], and an entry of a completion's END_CHARGES is [name, key, units,
+-- span]. In both, the name and the key identify a limit's partition.
 -- With `handover`, the script claims only jobs that take over the permits which the completions have freed.
 --
 -- Returns the ids of stale completions, whether the caller must run `promote`, and the claimed jobs. After a handover, the
@@ -29,7 +29,7 @@ local END_KEEPS_START, END_LISTENS, END_CONTINUATION, END_CAUSE, END_CHARGES, EN
 local COOLDOWN_DURATION, CHARGE_UNITS, CHARGE_SPAN = 3, 3, 4
 local PLAIN_ONLY_NAMES, PLAIN_ONLY_TASKS, PLAIN_ONLY_BY_KEY = 1, 2, 3
 
-local worker, succeeded, ends, queues, limit, cooldowns, max_bytes, skip_paused = unpack(input, 2, 9)
+local worker, succeeded, completions, queues, limit, cooldowns, max_bytes, skip_paused = unpack(input, 2, 9)
 local handover, skip, offer, plain_only = unpack(input, 10, 13)
 if skip_paused then queues = unpaused(queues) end
 local running = running_key(worker)
@@ -60,8 +60,8 @@ local function strip_permits(packed, released, ended_at)
   return packed:sub(1, entry.claim_end), entry.ended
 end
 
--- Record the successes of plain jobs by appending to their packed form, and move all other successes to `ends`. Nothing is
--- buffered yet, so this writes directly, which is cheaper.
+-- Record the successes of plain jobs by appending to their packed form, and move all other successes to `completions`. Nothing
+-- is buffered yet, so this writes directly, which is cheaper.
 local function finish_plain()
   local ids, claims, tooks, results = unpack(succeeded)
   local score = string.format('%.0f', now)
@@ -98,7 +98,7 @@ local function finish_plain()
         moved[head] = (moved[head] or 0) + 1
         if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id = id, result = result} end
       else
-        ends[#ends + 1] = {
+        completions[#completions + 1] = {
           [END_ID] = id, [END_CLAIM] = claim, [END_OUTCOME] = 'succeeded', [END_TOOK] = tooks[number], [END_KEEP] = true,
           [END_RESULT] = result,
         }
@@ -115,7 +115,7 @@ local function finish_plain()
 end
 
 if #succeeded > 0 then finish_plain() end
-if limit == 0 and #ends + #awaited_successes + #cooldowns == 0 and not handover then
+if limit == 0 and #completions + #awaited_successes + #cooldowns == 0 and not handover then
   return done(array(3) .. pack(stale, false, claimed))
 end
 
@@ -127,7 +127,7 @@ caller_promotes = true
 
 local unread = {} -- for each job that leaves messages unread, the result of `Unread.take`
 
--- The functions that record the completions in `ends`.
+-- The functions that record the completions in `completions`.
 local Ends = {}
 
 -- Requeue a job whose attempt has ended without finishing it.
@@ -147,7 +147,7 @@ function Ends.requeue(id, job, ended)
   requeue(id, job, ended[END_REASON], wait, listens)
 end
 
--- Apply one entry of `ends` to its running job: delete, finish or requeue the job.
+-- Apply one entry of `completions` to its running job: delete, finish or requeue the job.
 function Ends.finish(id, job, ended)
   local outcome, took, reason, result = ended[END_OUTCOME], ended[END_TOOK], ended[END_REASON], ended[END_RESULT]
   local halts_sequence = job[HALT] and outcome == 'failed'
@@ -193,12 +193,12 @@ function Ends.charge(charge)
   Partitions.request_recheck(partition)
 end
 
--- Record the completions in `ends`. A completion is stale if the worker no longer holds its claim.
+-- Record the completions in `completions`. A completion is stale if the worker no longer holds its claim.
 function Ends.record_all()
   local ids = {}
-  for number, ended in ipairs(ends) do ids[number] = ended[END_ID] end
+  for number, ended in ipairs(completions) do ids[number] = ended[END_ID] end
   fetch(ids)
-  for _, ended in ipairs(ends) do
+  for _, ended in ipairs(completions) do
     local id, claim = ended[END_ID], ended[END_CLAIM]
     local job = load(id)
     if job and job[STATE] == 'running' and job[WORKER] == worker and job[CLAIM] == claim then
@@ -276,7 +276,7 @@ local function start_cooldown(partition, duration)
 end
 
 for _, success in ipairs(awaited_successes) do Links.end_all(success.id, 'succeeded', success.result) end
-if #ends > 0 then Ends.record_all() end
+if #completions > 0 then Ends.record_all() end
 
 -- Start the cooldowns, claim jobs, and end the script.
 local function claim_and_reply()

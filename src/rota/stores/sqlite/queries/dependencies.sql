@@ -132,7 +132,7 @@ select {constant_values},
        j.id, j.id || ' ' || j.task, coalesce(json_extract(:entries, '$."' || j.id || '"[{end.state}]'), 'succeeded'),
        json_extract(:entries, '$."' || j.id || '"[{end.reason}]'),
        json_extract(:entries, '$."' || j.id || '"[{end.result}]')
-from {ends_and_jobs}
+from {completions_and_jobs}
 where (select true from rota_links where parent = e.key and n > 0 limit 1)
   and {is_current_claim}
 {replace_kept}

@@ -171,9 +171,9 @@ select id, args from rota_jobs where id in :ids
 -- No-op: a writer locks the whole file.
 select 1
 
--- fragment: ends_and_jobs
+-- fragment: completions_and_jobs
 -- Each entry `e`, which is an `End`, with the jobs `j`. Use it with `is_current_claim`, which is the join's condition.
-json_each(:ends) as e cross join rota_jobs as j
+json_each(:completions) as e cross join rota_jobs as j
 
 -- fragment: is_current_claim
 -- Whether `j` is the job of the entry `e`, and still runs under this worker's claim.
@@ -189,7 +189,7 @@ insert into rota_history ({history_columns})
 select {copied_values},
        'succeeded', due, :now, json_extract(e.value, '$[{end.took}]'),
            json_extract(e.value, '$[{end.result}]'), json_extract(e.value, '$[{end.reason}]')
-from {ends_and_jobs} where {is_current_claim};
+from {completions_and_jobs} where {is_current_claim};
 -- Return the ids of the moved jobs.
 select json_group_array(json_array(id)) as packed
 from rota_history as h
@@ -202,20 +202,21 @@ where id in (select id from rota_history where rowid > (select max(rowid) from r
 -- name: drop
 -- Delete finished jobs that are not to be kept, if their claim is current.
 select json_group_array(json_array(j.id)) as packed
-from {ends_and_jobs} where {is_current_claim};
+from {completions_and_jobs} where {is_current_claim};
 -- End the new links to these jobs. The `exists` skips the work if no link at all is waiting for `Store.promote`. The unary plus
 -- keeps SQLite from searching by stage.
 update rota_links
 set stage = 'ended', outcome = null
 where exists (select 1 from rota_links where {link_is_pending})
   and +stage = 'new'
-  and parent in (select j.id from {ends_and_jobs} where {is_current_claim});
+  and parent in (select j.id from {completions_and_jobs} where {is_current_claim});
 -- Delete the jobs' attempts, their logs if the store has any, and the jobs themselves. A job on its first claim has no
 -- attempts.
-delete from rota_attempts where job in (select j.id from {ends_and_jobs} where {is_current_claim} and j.claim > 1);
+delete from rota_attempts where job in (select j.id from {completions_and_jobs} where {is_current_claim} and j.claim > 1);
 delete from rota_logs
-where (select max(rowid) from rota_logs) is not null and job in (select j.id from {ends_and_jobs} where {is_current_claim});
-delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim})
+where (select max(rowid) from rota_logs) is not null
+  and job in (select j.id from {completions_and_jobs} where {is_current_claim});
+delete from rota_jobs where rowid in (select j.rowid from {completions_and_jobs} where {is_current_claim})
 
 -- fragment: ended_attempt_values
 -- The values of `attempt_columns` for the job `j` and its entry `e`.
@@ -231,16 +232,16 @@ json_extract(e.value, '$[{end.cause}]')
 -- Move failed or cancelled jobs to `rota_history` and record the attempt, if their claim is current. A job that is not to be
 -- kept (`is_kept`) is left for `drop` to delete.
 select json_group_array(json_array(j.id)) as packed
-from {ends_and_jobs} where {is_current_claim} and {is_kept};
+from {completions_and_jobs} where {is_current_claim} and {is_kept};
 insert into rota_attempts (job, {attempt_columns})
 select j.id, {ended_attempt_values}
-from {ends_and_jobs} where {is_current_claim} and {is_kept};
+from {completions_and_jobs} where {is_current_claim} and {is_kept};
 insert into rota_history ({history_columns})
 select {copied_values},
        json_extract(e.value, '$[{end.state}]'), due, :now, json_extract(e.value, '$[{end.took}]'), null,
            json_extract(e.value, '$[{end.reason}]')
-from {ends_and_jobs} where {is_current_claim} and {is_kept};
-delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and {is_kept})
+from {completions_and_jobs} where {is_current_claim} and {is_kept};
+delete from rota_jobs where rowid in (select j.rowid from {completions_and_jobs} where {is_current_claim} and {is_kept})
 
 -- fragment: is_kept
 -- Whether the job `j` is kept. If the entry has `only_halting`, the job is kept only if it halts its sequence.
@@ -250,18 +251,18 @@ delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where 
 -- Requeue or schedule jobs and record the attempt, if their claim is current. A job whose cancellation was requested is
 -- cancelled instead.
 select json_group_array(json_array(j.id)) as packed
-from {ends_and_jobs} where {is_current_claim};
+from {completions_and_jobs} where {is_current_claim};
 -- Record the attempts. A job keeps the records of its last `kept_attempts` claims. Among its older records, delete those of
 -- snoozes and releases.
 insert into rota_attempts (job, {attempt_columns})
 select j.id, {ended_attempt_values}
-from {ends_and_jobs} where {is_current_claim};
+from {completions_and_jobs} where {is_current_claim};
 delete from rota_attempts
 where (job, claim) in (
     select a.job, a.claim
     from (
         select j.id, j.claim - {kept_attempts} as until
-        from {ends_and_jobs} where {is_current_claim} and j.claim > {kept_attempts}
+        from {completions_and_jobs} where {is_current_claim} and j.claim > {kept_attempts}
     ) as old
     cross join rota_attempts as a
     where a.job = old.id and a.claim <= old.until and a.outcome in ('snoozed', 'released')
@@ -270,8 +271,8 @@ where (job, claim) in (
 insert into rota_history ({history_columns})
 select {copied_values},
        'cancelled', due, :now, json_extract(e.value, '$[{end.took}]'), null, 'cancelled while running'
-from {ends_and_jobs} where {is_current_claim} and j.cancelling;
-delete from rota_jobs where rowid in (select j.rowid from {ends_and_jobs} where {is_current_claim} and j.cancelling);
+from {completions_and_jobs} where {is_current_claim} and j.cancelling;
+delete from rota_jobs where rowid in (select j.rowid from {completions_and_jobs} where {is_current_claim} and j.cancelling);
 -- Requeue the other jobs. The first of these cases that applies decides:
 -- - A job that listens for signals, and was woken while it ran, is queued and due now.
 -- - A parked job waits for its children or for a signal, not for a time. If it listens, or still has links to wait for
@@ -303,7 +304,7 @@ from (
            json_extract(value, '$[{end.keeps_start}]') as keeps_start,
            json_extract(value, '$[{end.listens}]') as listens,
            json_extract(value, '$[{end.own_wait}]') as own_wait
-    from json_each(:ends)
+    from json_each(:completions)
 ) as requeued
 where rota_jobs.id = requeued.id and worker = :worker and rota_jobs.claim = requeued.claim
 

@@ -110,8 +110,8 @@ class LimitRaces:
             worker, done = join_worker(clone, *tasks), 0
             while clone.find(Filter(states=_WAITING), 1):
                 found = admit(clone, worker, limits, slots=3)
-                ends = [completion_of(each) for each in found.claimed]
-                done += len(clone.finish(worker, ends, now=NOW).counted)
+                completions = [completion_of(each) for each in found.claimed]
+                done += len(clone.finish(worker, completions, now=NOW).counted)
             return done
 
         assert sum(concurrently(store, [work] * 4)) == 120
@@ -130,8 +130,8 @@ class LimitRaces:
             worker = join_worker(clone)
             for _ in range(30):
                 found = admit(clone, worker, limits, slots=2)
-                ends = [completion_of(each) for each in found.claimed]
-                clone.finish(worker, ends, now=NOW)
+                completions = [completion_of(each) for each in found.claimed]
+                clone.finish(worker, completions, now=NOW)
 
         def size(clone: Store) -> None:
             for number in range(10):
