@@ -199,7 +199,7 @@ def test_a_pause_keeps_them(store, later):
 def test_a_declared_schedule_keeps_them(store, later):
     store.put_schedules([(None, DUE)])
     later.add("schedules")
-    assert store.fire(DUE, FIRED, new(), NOW)
+    assert store.enqueue_periodic(DUE, FIRED, new(), NOW)
     assert store.put_schedules([(FIRED, emptied := replace(FIRED, **dict.fromkeys(NULLABLE)))]) == [True]
     assert (store.schedules()[1], later.has("schedules")) == ([emptied], True)
 

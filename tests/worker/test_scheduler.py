@@ -32,7 +32,7 @@ def test_a_worker_without_a_free_slot_still_enqueues_scheduled_runs() -> None:
 @pytest.mark.parametrize("error", [StoreUnavailable, RuntimeError])
 @pytest.mark.slow(unless="Unavailable-True|Error-False")
 def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: type[Exception], after: bool) -> None:
-    clock, plan = Clock(datetime(2030, 1, 1, tzinfo=UTC)), Plan("fire", 1, error("it broke"), after)
+    clock, plan = Clock(datetime(2030, 1, 1, tzinfo=UTC)), Plan("enqueue_periodic", 1, error("it broke"), after)
     with Rota("memory://", clock=clock) as app:
         app.task(name="tick")(lambda: None).schedule("* * * * * *")
         app.drain()
@@ -44,8 +44,8 @@ def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: typ
         assert len(app.jobs()) == 2
 
 
-@pytest.mark.parametrize(("operation", "calls"), [("schedules", 1), ("put_schedules", 0), ("fire", 0)])
-@pytest.mark.slow(unless="fire")
+@pytest.mark.parametrize(("operation", "calls"), [("schedules", 1), ("put_schedules", 0), ("enqueue_periodic", 0)])
+@pytest.mark.slow(unless="enqueue_periodic")
 def test_between_scheduled_runs_a_worker_polls_seldom_and_writes_nothing(operation: str, calls: int) -> None:
     plan = Plan(operation, 1_000, RuntimeError(), after=False)
     with Rota("memory://") as app:

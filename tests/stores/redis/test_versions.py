@@ -115,7 +115,7 @@ def do_all_of_it(url: str, server: RedisServer) -> None:
 def fire_and_forget(app: Rota) -> None:
     """A schedule is put, fired, read and pruned."""
     app.store.put_schedules([(None, DUE)])
-    app.store.fire(DUE, FIRED, job := new())
+    app.store.enqueue_periodic(DUE, FIRED, job := new())
     assert app.store.schedules()[1] == [FIRED]
     app.delete(job.id)
     app.store.prune({}, 1, FIRED.keep_until + 1)

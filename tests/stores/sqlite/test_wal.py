@@ -71,7 +71,7 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "pauses": lambda store, id: store.pauses(),
     "put schedules": lambda store, id: store.put_schedules([(None, DUE)]),
     "schedules": lambda store, id: store.schedules(),
-    "fire": lambda store, id: store.fire(DUE, FIRED, NewJob(new_id(), "t", "q", "{}")),
+    "enqueue_periodic": lambda store, id: store.enqueue_periodic(DUE, FIRED, NewJob(new_id(), "t", "q", "{}")),
     "load schedules": lambda store, id: _under_transfer_lock(store, lambda: store.load_schedules("s", [DUE])),
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),

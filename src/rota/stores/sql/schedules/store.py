@@ -44,7 +44,9 @@ class SqlSchedules(SqlFeature):
         results = self._database.send([_swap(before, after) for before, after in changes])
         return [bool(swapped) for swapped in results]
 
-    def fire(self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None) -> Inserted | None:
+    def enqueue_periodic(
+        self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None
+    ) -> Inserted | None:
         def write(run: Run) -> Inserted | None:
             if not run(*_swap(before, after)):
                 return None
