@@ -10,7 +10,7 @@ import pytest
 from rota import Abandon, ConfigError, NotSupported, Rota, Snooze
 from rota._utils.clock import SECOND
 from rota.admin import Depth
-from rota.model import HistoryRange, HistoryRow
+from rota.model import SeriesRange, SeriesRow
 from rota.rules.history.rollup import HOUR, INDEX, MINUTE, PENDING, series_name
 from rota.stores.shared.history import history_of
 from rota.testing.contract.helpers import claim, join
@@ -30,10 +30,10 @@ def run(app: Rota, task: str = "greet", queue: str = "default", jobs: int = 1) -
     app.drain()
 
 
-def rows(app: Rota, series: str) -> list[HistoryRow]:
+def rows(app: Rota, series: str) -> list[SeriesRow]:
     history = history_of(app.store)
     assert history is not None
-    return history.read_history([HistoryRange(series)])[1]
+    return history.read_series([SeriesRange(series)])[1]
 
 
 def test_outcomes_are_counted_without_kept_jobs(store_url: str) -> None:
@@ -172,7 +172,7 @@ def test_a_store_without_history_runs_jobs_and_refuses_only_that(memory: Rota, m
 def test_a_corrupt_row_is_skipped_and_removed(memory: Rota) -> None:
     history = history_of(memory.store)
     assert history is not None
-    history.put_history(HistoryRow(PENDING, 1, "{"))
+    history.put_series(SeriesRow(PENDING, 1, "{"))
     run(memory)
     assert (memory.history().total.succeeded, rows(memory, PENDING)) == (1, [])
 

@@ -13,7 +13,7 @@ import pytest
 from rota import Rota, State, StoreUnavailable, current_job
 from rota._utils.clock import SECOND
 from rota.execution.history.recorder import HistoryRecorder
-from rota.model import HistoryRow, Lost
+from rota.model import Lost, SeriesRow
 from rota.stores.shared.history import history_of, roll_up_pending
 from rota.testing.contract.helpers import NOW, claim, join, new, put
 from support.workers import eventually, working
@@ -93,15 +93,15 @@ def test_a_batch_whose_reply_was_lost_counts_once(store_url: str, rolled_up: boo
         history, recorder = history_of(app.store), HistoryRecorder.of(app.store, True, app.now, resends=True)
         assert history is not None
         assert recorder is not None
-        write, job = history.put_history, Lost("id", "greet", "mail", 1, "worker", State.QUEUED)
+        write, job = history.put_series, Lost("id", "greet", "mail", 1, "worker", State.QUEUED)
 
-        def lose_reply(row: HistoryRow) -> int:
+        def lose_reply(row: SeriesRow) -> int:
             write(row)
             raise StoreUnavailable("the reply was lost")
 
         recorder.lost([job])
         with monkeypatch.context() as patch:
-            patch.setattr(history, "put_history", lose_reply)
+            patch.setattr(history, "put_series", lose_reply)
             recorder.flush()
         assert recorder.has_data
         if rolled_up:

@@ -20,7 +20,7 @@ from rota.execution.history.recorder import HistoryRecorder
 from rota.execution.limits.changes import requeue_held
 from rota.execution.stacks import _awaiting
 from rota.model import Activity, NewJob, State
-from rota.model.history import HistoryRange
+from rota.model.history import SeriesRange
 from rota.rules.history.rollup import PENDING
 from rota.tasks.declaration.names import _notebook_name
 from rota.tasks.declaration.stored import _log_shortened
@@ -195,7 +195,7 @@ def test_pending_history_is_rolled_up_once_there_is_much_of_it(clock, monkeypatc
         for _ in range(7):
             greet.enqueue()
             app.drain()
-            pending.append(len(app.store.read_history([HistoryRange(PENDING)], app.now())[1]))
+            pending.append(len(app.store.read_series([SeriesRange(PENDING)], app.now())[1]))
         assert (max(pending), app.history().total.succeeded) == (2, 7)
 
 

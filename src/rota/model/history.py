@@ -91,7 +91,7 @@ class Depth(Struct, frozen=True, array_like=True, gc=False):
     """How long the oldest due job had waited, or zero if none was due. Jobs in a paused queue do not count."""
 
 
-class HistoryRow(Struct, frozen=True, gc=False):
+class SeriesRow(Struct, frozen=True, gc=False):
     """A stored row, such as one of the history, identified by `series` and `position`. The store does not interpret it."""
 
     series: str
@@ -104,7 +104,7 @@ LAST_POSITION = 2**53 - 1
 """The largest position. Redis keeps positions as floating-point numbers, which are exact up to here."""
 
 
-class HistoryRange(Struct, frozen=True, gc=False):
+class SeriesRange(Struct, frozen=True, gc=False):
     """The rows of a series from position `first` to `last`, inclusive. By default, all of them."""
 
     series: str

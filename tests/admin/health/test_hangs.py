@@ -16,7 +16,7 @@ from rota.admin.health.check import check_jobs
 from rota.admin.health.problems.kinds import HANGS
 from rota.admin.stacks import last_stack
 from rota.metrics import exposition
-from rota.model import Activity, ClaimRequest, Histogram, HistoryRow, Released, Report
+from rota.model import Activity, ClaimRequest, Histogram, Released, Report, SeriesRow
 from rota.model.logs import LogRow
 from rota.rules.history.rollup import MINUTE, PENDING, Batch, floor
 from rota.rules.logs import encode_entries
@@ -39,7 +39,7 @@ def succeeded(app: Rota, task: str, seconds: float, queue: str = "default") -> N
     """Record in the history that a job of this run time has just succeeded."""
     activity = Activity(succeeded=1, run=Histogram.of([int(seconds * SECOND)]))
     batch = Batch("", 0, [(floor(app.now(), MINUTE), queue, task, activity)])
-    app.store.put_history(HistoryRow(PENDING, app.now(), json.encode(batch).decode()))
+    app.store.put_series(SeriesRow(PENDING, app.now(), json.encode(batch).decode()))
 
 
 def admit(app: Rota, slots: int = 2) -> None:

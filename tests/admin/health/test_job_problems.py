@@ -10,7 +10,7 @@ from rota import Abandon, Rota
 from rota._utils.clock import SECOND
 from rota.admin.health.problems.kinds import JOB_PROBLEMS
 from rota.metrics import exposition
-from rota.model import Activity, Depth, HistoryRow, StoreWarning
+from rota.model import Activity, Depth, SeriesRow, StoreWarning
 from rota.rules.history.rollup import INDEX, MINUTE, Batch, Cell, Index, roll_up, series_name
 from rota.stores.shared.declarations import declarations
 from rota.worker import Worker
@@ -69,8 +69,8 @@ def test_a_backlog_is_reported_while_it_grows(clocked: Rota, clock: Clock, depth
 def sample(app: Rota, waiting: int) -> None:
     now = app.now()
     cell = json.encode(Cell(depth=Depth(waiting))).decode()
-    app.store.put_history(HistoryRow(INDEX, 0, json.encode(Index({"default": now})).decode()))
-    app.store.put_history(HistoryRow(series_name(MINUTE, ("default",)), now, cell))
+    app.store.put_series(SeriesRow(INDEX, 0, json.encode(Index({"default": now})).decode()))
+    app.store.put_series(SeriesRow(series_name(MINUTE, ("default",)), now, cell))
 
 
 def test_a_halted_sequence_is_reported(clocked: Rota) -> None:

@@ -13,7 +13,7 @@ import pytest
 from psycopg.sql import SQL, Identifier
 
 from rota._utils.clock import SECOND
-from rota.model import ClaimRequest, Completion, Handover, HistoryRow, Report, Rotation, State, Succeeded, Transition
+from rota.model import ClaimRequest, Completion, Handover, Report, Rotation, SeriesRow, State, Succeeded, Transition
 from rota.testing.contract.batches import _item, _take
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.dependencies.helpers import after, is_waiting, run_all
@@ -229,9 +229,9 @@ def test_a_retry_sees_a_deletion_that_commits_while_it_waits(store, rival):
 
 
 def test_a_history_swap_yields_to_one_that_is_being_written(store, rival):
-    store.put_history(HistoryRow("version", 0, "1"))
+    store.put_series(SeriesRow("version", 0, "1"))
     rival.run("update rota_metrics set data = '2'")
-    assert not rival.does_not_delay(store.swap_history, "1", HistoryRow("version", 0, "3"), [], [])
+    assert not rival.does_not_delay(store.swap_series, "1", SeriesRow("version", 0, "3"), [], [])
 
 
 @pytest.mark.parametrize(("table", "surveyed"), [("rota_jobs", False), ("rota_links", False), ("rota_links", True)])

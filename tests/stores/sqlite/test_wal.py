@@ -20,10 +20,10 @@ from rota.model import (
     Completion,
     Edit,
     Filter,
-    HistoryRange,
     LimitState,
     NewJob,
     Report,
+    SeriesRange,
     State,
     Succeeded,
     TaskRow,
@@ -121,7 +121,7 @@ LOOKS |= {
     "first links": lambda store, id: store.first_links(id, ["a"]),
     "small links": lambda store, id: store.small_links(id, [("a", 1)], 1),
     "early signal bytes": lambda store, id: store.early_signal_bytes(id, "a"),
-    "read history": lambda store, id: store.read_history([HistoryRange("a")]),
+    "read series": lambda store, id: store.read_series([SeriesRange("a")]),
     "scan from": lambda store, id: next(store.scan_from(Filter(), None, oldest_first=True)),
 }
 

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from rota.admin.transfer.endpoints import Endpoint
-from rota.model import TransferLock
+from rota.model import SeriesRange, TransferLock
 from rota.rules.history.rollup import INDEX, all_series
 from rota.stores.shared.history import index_in
-from rota.stores.shared.series import SeriesRange, SeriesTable, series_table
+from rota.stores.shared.series import SeriesTable, series_table
 
 _SERIES_PER_PAGE = 10
 

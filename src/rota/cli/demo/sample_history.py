@@ -9,7 +9,7 @@ from msgspec import json
 
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota.app import Rota
-from rota.model import Activity, Depth, Histogram, HistoryRow
+from rota.model import Activity, Depth, Histogram, SeriesRow
 from rota.rules.history.rollup import HOUR, MINUTE, PENDING, Batch, Entry, floor
 from rota.stores.shared.history import history_of, roll_up_pending
 
@@ -47,7 +47,7 @@ def write_sample_history(app: Rota) -> None:
             entries.append(
                 (at, queue, task, Activity(attempts - errors, errors // 8, errors - errors // 8, run=run, wait=waited))
             )
-        store.put_history(HistoryRow(PENDING, at, json.encode(Batch("", 0, entries)).decode()))
+        store.put_series(SeriesRow(PENDING, at, json.encode(Batch("", 0, entries)).decode()))
         oldest = round(wait * rng.uniform(2.2, 2.8) * SECOND)
         depths = {
             queue: Depth(round(wait * weight * rng.uniform(0.8, 1.2)), round(load * rng.uniform(1, 3)), 0, oldest)

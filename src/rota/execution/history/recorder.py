@@ -29,13 +29,13 @@ from rota.model import (
     Completion,
     Failed,
     Histogram,
-    HistoryRange,
-    HistoryRow,
     Lost,
     Outcome,
     Promoted,
     Released,
     ScheduleKey,
+    SeriesRange,
+    SeriesRow,
     Snoozed,
     State,
     Succeeded,
@@ -48,7 +48,7 @@ from rota.rules.history.rollup import HOUR, MINUTE, OTHER, PENDING, VERSION, Bat
 from rota.rules.history.series import RESUMED
 from rota.rules.history.streaks import FailureRecord, Streak
 from rota.rules.queues.pauses import last_resume
-from rota.stores.base import HistoryStore, Store
+from rota.stores.base import SeriesStore, Store
 from rota.stores.shared.declarations import declaration_row
 from rota.stores.shared.history import history_of, last_rollup_in, roll_up_pending
 from rota.stores.shared.resumes import resume_times_in
@@ -146,7 +146,7 @@ class HistoryRecorder:
     flush, and counts once even if the store had received it.
     """
 
-    def __init__(self, store: Store, history: HistoryStore, clock: Callable[[], Micros | None], resends: bool) -> None:
+    def __init__(self, store: Store, history: SeriesStore, clock: Callable[[], Micros | None], resends: bool) -> None:
         self._store = store
         self._history = history
         self._table = SeriesTable(history)
@@ -162,7 +162,7 @@ class HistoryRecorder:
         """The microseconds to add to a buffered time to get the store's time."""
         self._resumed: Mapping[str, Micros] = {}
         self._unsent: dict[tuple[Micros, str, str], Activity] = {}
-        self._unconfirmed: HistoryRow | None = None
+        self._unconfirmed: SeriesRow | None = None
         self._failing = False
         self.worker: Callable[[], WorkerRow] | None = None
         """Returns the worker whose name is recorded with its first attempts."""
@@ -269,7 +269,7 @@ class HistoryRecorder:
             if given is not None:
                 self._offset = 0
             before = monotonic_ns()
-            now, rows = self._history.read_history([HistoryRange(VERSION), HistoryRange(RESUMED)], given)
+            now, rows = self._history.read_series([SeriesRange(VERSION), SeriesRange(RESUMED)], given)
             if given is None:
                 self._offset = now - (before + monotonic_ns()) // 2000
             sample = roll_up and floor(last_rollup_in(rows), MINUTE) != floor(now, MINUTE)
@@ -356,9 +356,9 @@ class HistoryRecorder:
                 self._unsent = {}
                 self._sequence += 1
                 data = json.encode(Batch(self._writer, self._sequence, entries)).decode()
-                self._unconfirmed = HistoryRow(PENDING, int.from_bytes(os.urandom(6), "big"), data)
+                self._unconfirmed = SeriesRow(PENDING, int.from_bytes(os.urandom(6), "big"), data)
             try:
-                pending = self._history.put_history(self._unconfirmed)
+                pending = self._history.put_series(self._unconfirmed)
                 self._unconfirmed = None
             finally:
                 if not self._writer:

@@ -15,10 +15,10 @@ from msgspec import Struct
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota._utils.ids import new_id
 from rota.errors import StoreError, StoreUnavailable
-from rota.model import Lost, State
+from rota.model import Lost, SeriesRange, SeriesRow, State
 from rota.rules.history.series import HOOK_NOTICES, HOOK_NOTICES_VERSION
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded, series_table
+from rota.stores.shared.series import SeriesTable, decoded, encoded, series_table
 from rota.tasks.hooks.registry import Hook, Hooks, When
 
 log = logging.getLogger("rota")

@@ -12,7 +12,7 @@ from msgspec import Struct, json
 from msgspec.structs import astuple, replace
 
 from rota._utils.clock import SECOND, Micros
-from rota.model import Activity, Depth, HistoryRange, State, Unfinished
+from rota.model import Activity, Depth, SeriesRange, State, Unfinished
 from rota.rules.history.series import (
     APP_RETENTIONS,
     AUDIT,
@@ -171,11 +171,11 @@ def _has_run(activity: Activity) -> bool:
     return bool(activity.run.count or activity.succeeded)
 
 
-def expire(index: Index, now: Micros) -> tuple[Index, list[HistoryRange]]:
+def expire(index: Index, now: Micros) -> tuple[Index, list[SeriesRange]]:
     """Return the index without the queues and tasks whose points have all expired, and the rows to delete."""
     first = {step: floor(now - kept, step) for step, kept in RETENTION.items()}
-    expired = [HistoryRange(series_name(step, scope), 0, first[step] - 1) for step in RETENTION for scope in index.scopes]
-    expired += [HistoryRange(series, 0, first[HOUR] - 1) for series in (AUDIT, *AUDIT_JOBS)]
+    expired = [SeriesRange(series_name(step, scope), 0, first[step] - 1) for step in RETENTION for scope in index.scopes]
+    expired += [SeriesRange(series, 0, first[HOUR] - 1) for series in (AUDIT, *AUDIT_JOBS)]
     queues = {queue: at for queue, at in index.queues.items() if at >= first[HOUR]}
     return Index(queues, [pair for pair in index.pairs if pair[0] >= first[HOUR]], index.writers), expired
 

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
-from rota.model import ScheduleKey, WorkerRow
+from rota.model import ScheduleKey, SeriesRow, WorkerRow
 from rota.model.schedules import Declaration
 from rota.rules.history.series import DECLARATIONS, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRow, encoded, series_table
+from rota.stores.shared.series import encoded, series_table
 
 _ROWS = 128
 """The most declarations kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""

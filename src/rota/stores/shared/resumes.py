@@ -7,10 +7,10 @@ from collections.abc import Iterable
 
 from rota._utils.clock import Micros
 from rota.errors import StoreError, StoreUnavailable
-from rota.model import PauseRow
+from rota.model import PauseRow, SeriesRange, SeriesRow
 from rota.rules.history.series import RESUMED, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, encoded, series_table
+from rota.stores.shared.series import decoded, encoded, series_table
 
 log = logging.getLogger("rota")
 

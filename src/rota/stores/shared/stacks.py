@@ -7,8 +7,9 @@ from zlib import crc32
 from msgspec import Struct
 
 from rota._utils.clock import Micros
+from rota.model import SeriesRange
 from rota.rules.history.series import STACK_REQUESTS, STACKS
-from rota.stores.shared.series import SeriesRange, SeriesTable, decoded, encoded
+from rota.stores.shared.series import SeriesTable, decoded, encoded
 
 _ROWS = 256
 """The maximum number of requests, and of replies. A row replaces the earlier row with the same hash, so none needs pruning."""

@@ -8,11 +8,11 @@ from msgspec.structs import replace
 
 from rota._utils.ids import new_id
 from rota.errors import StoreUnavailable
-from rota.model import Filter, State
+from rota.model import Filter, SeriesRange, SeriesRow, State
 from rota.rules.history.series import STREAKS, STREAKS_VERSION, position_of
 from rota.rules.history.streaks import Streak
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, decoded, encoded, series_table
+from rota.stores.shared.series import decoded, encoded, series_table
 
 _MAX_TRIES = 50
 

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from rota._utils.clock import Micros
+from rota.model import SeriesRange, SeriesRow
 from rota.rules.history.series import TENANTS, TENANTS_SINCE, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRange, SeriesRow, SeriesTable, decoded, encoded, series_table
+from rota.stores.shared.series import SeriesTable, decoded, encoded, series_table
 
 
 def first_tenant(store: Store, name: str, id: str, now: Micros | None) -> str:

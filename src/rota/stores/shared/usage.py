@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterable
 
 from rota.errors import StoreError
-from rota.model import WorkerRow
+from rota.model import SeriesRow, WorkerRow
 from rota.model.workers import ResourceUsage
 from rota.rules.history.series import USAGE, position_of
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRow, encoded, series_table
+from rota.stores.shared.series import encoded, series_table
 
 
 def usage_row(usage: ResourceUsage) -> SeriesRow:

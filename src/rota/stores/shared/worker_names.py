@@ -6,10 +6,10 @@ from collections.abc import Collection, Iterable
 from zlib import crc32
 
 from rota.errors import StoreError
-from rota.model import WorkerRow
+from rota.model import SeriesRow, WorkerRow
 from rota.rules.history.series import WORKERS
 from rota.stores.base import Store
-from rota.stores.shared.series import SeriesRow, encoded, series_table
+from rota.stores.shared.series import encoded, series_table
 
 _ROWS = 16_384
 """The most names that are kept. A worker's row replaces the row of an earlier worker with the same hash, so none is pruned."""
