@@ -88,15 +88,16 @@ from rota.stores.sqlite import channel
 
 channel._FALLBACK_POLL_INTERVAL = 3_600  # so that nothing but the system's word ends a wait
 app = Rota(sys.argv[1])
-channel, wakeup = app.store.open_channel(), Wakeup()
+worker_channel, wakeup = app.store.open_channel(), Wakeup()
 if os.fork() == 0:
     os._exit(0)
 os.wait()
-while channel.wait(0.01, wakeup):
+while worker_channel.wait(0.01, wakeup):
     pass
-line._connection._watch._modified_at = float("-inf")  # as long after the old log went, when it has stopped looking by itself
+# As long after the old log went, when it has stopped looking by itself.
+worker_channel._connection._watch._modified_at = float("-inf")
 threading.Timer(0.2, app.send, ["count"]).start()
-print(channel.wait(3_600, wakeup))
+print(worker_channel.wait(3_600, wakeup))
 """
 
 
