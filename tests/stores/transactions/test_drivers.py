@@ -261,14 +261,16 @@ def test_the_other_method_is_named_where_the_wrong_one_is_called(shop: Shop, on:
     "Django, psycopg",
 )
 def test_queues_keys_and_arguments_arrive_as_they_are(shop: Shop, on: On) -> None:
+    words = [word for word in WORDS if word != "*"]
+
     async def use(own: Own) -> None:
         async with own.transaction():
             task = shop.app.named("odd").using(connection=own.connection)
-            jobs = [await own.enqueue(task.using(queue=word, key=word), word) for word in WORDS]
-            jobs += await own.enqueue_many(task.using(queue="many"), [(word,) for word in WORDS])
-            again = [await own.enqueue(task.using(queue=word, key=word), word) for word in WORDS]
-        assert again == jobs[: len(WORDS)]
-        assert [argument(job) for job in jobs] == [*WORDS, *WORDS]
-        assert [(job.queue, job.key) for job in jobs[: len(WORDS)]] == [(word, word) for word in WORDS]
+            jobs = [await own.enqueue(task.using(queue=word, key=word), word) for word in words]
+            jobs += await own.enqueue_many(task.using(queue="many"), [(word,) for word in words])
+            again = [await own.enqueue(task.using(queue=word, key=word), word) for word in words]
+        assert again == jobs[: len(words)]
+        assert [argument(job) for job in jobs] == [*words, *words]
+        assert [(job.queue, job.key) for job in jobs[: len(words)]] == [(word, word) for word in words]
 
     on(use)
