@@ -1,6 +1,7 @@
 """Secrets are hidden in a job's values and in its log, and nothing else is."""
 
 import json
+import math
 from dataclasses import dataclass
 from typing import NamedTuple, NewType
 
@@ -269,3 +270,18 @@ def test_the_rows_of_a_list_share_the_inspection_of_their_annotation(monkeypatch
         row = load.enqueue([{"sizes": [1], "password": [2]}] * 100).row
         assert Redactor(app.tasks).arguments(row)["rows"] == [{"sizes": [1], "password": "[redacted]"}] * 100
     assert len(inspected) == 3
+
+
+class Unhashable:
+    __hash__ = None
+
+    def __call__(self, token: str) -> None:
+        raise ValueError(token)
+
+
+@pytest.mark.parametrize("function", [Unhashable(), math.log])
+def test_the_failure_of_any_callable_is_logged(memory, caplog, function):
+    memory.task(name="call", max_attempts=1)(function)
+    job = memory.send("call", token="hunter222")
+    memory.drain()
+    assert (job.refresh().status, "failed call" in caplog.text) == ("failed", True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 import sys
 from collections.abc import Callable
+from contextlib import suppress
 from typing import Any
 
 
@@ -18,3 +19,13 @@ def read_signature(function: Callable[..., Any]) -> inspect.Signature:
 
         return inspect.signature(function, annotation_format=Format.FORWARDREF)
     return inspect.signature(function)
+
+
+def read_annotations(owner: Any) -> dict[str, Any]:
+    """Return the annotations of a function or a class as they are written, with forward references as in `read_signature`."""
+    if sys.version_info >= (3, 14):
+        from annotationlib import Format, get_annotations
+
+        with suppress(TypeError):  # the object has no annotations
+            return get_annotations(owner, format=Format.FORWARDREF)
+    return getattr(owner, "__annotations__", {})

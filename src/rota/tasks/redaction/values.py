@@ -11,7 +11,7 @@ from itertools import zip_longest
 from types import UnionType
 from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
-from rota._utils.signatures import read_signature
+from rota._utils.signatures import read_annotations, read_signature
 from rota.codec.pending import readable_payload
 from rota.codec.previews import OPEN, Cut, closed
 from rota.errors import ConfigError
@@ -198,7 +198,10 @@ class Redactor:
         return any(self.is_secret(name) for name in (*names, rest) if name not in arguments)
 
     def _hints(self, task: str) -> Mapping[str, tuple[Any, ...]]:
-        return _hints_of(self._tasks[task].function) if task in self._tasks else {}
+        if task not in self._tasks:
+            return {}
+        function = self._tasks[task].function  # a callable object may be unhashable
+        return _hints_of(function) if inspect.isfunction(function) else _hints_of.__wrapped__(function)
 
     def _member(self, key: str, value: Any, hints: tuple[Any, ...], depth: int) -> Any:
         return REDACTED if self.is_secret(key, value) else self._redact(value, _Hints(hints), depth + 1)
@@ -328,13 +331,20 @@ def _ends_word(last: str, following: str) -> bool:
 
 def _positional_names(function: Any) -> tuple[list[str], str]:
     """Return the names of a function's positional parameters, and of its `*args`."""
-    parameters = read_signature(function).parameters.values()
+    parameters = _parameters_of(function)
     rest = next((each.name for each in parameters if each.kind is each.VAR_POSITIONAL), "")
     return [each.name for each in parameters if each.kind in _POSITIONAL], rest
 
 
 def _text_defaults(function: Any) -> dict[str, str]:
-    return {name: each.default for name, each in read_signature(function).parameters.items() if isinstance(each.default, str)}
+    return {each.name: each.default for each in _parameters_of(function) if isinstance(each.default, str)}
+
+
+def _parameters_of(function: Any) -> list[inspect.Parameter]:
+    try:
+        return list(read_signature(function).parameters.values())
+    except (TypeError, ValueError):  # its jobs fail for that, and their failure is redacted too
+        return []
 
 
 def _field_names(hints: tuple[Any, ...]) -> set[str]:
@@ -359,7 +369,7 @@ def _hints_of(owner: Any) -> Mapping[str, tuple[Any, ...]]:
     try:
         hints = get_type_hints(owner)
     except Exception:  # noqa: BLE001  # evaluating an annotation may raise anything
-        hints = getattr(owner, "__annotations__", {})
+        hints = read_annotations(owner)
     return {name: _alternatives(hint) for name, hint in hints.items()}
 
 
