@@ -75,7 +75,7 @@ values ('ffffffff-0000-7000-8000-000000000000', 't', 'q', '{}', 0, 0, 'queued', 
     [
         ("delete from rota_jobs where rowid = 3", r"the target lacks the job \S+$"),
         ("update rota_jobs set priority = 7, due = 1 where rowid = 3", r"the job \S+ differs in priority, due$"),
-        ("update rota_jobs set looks = 7 where rowid = 3", r"the job \S+ differs in looks$"),
+        ("update rota_jobs set looks = 7 where rowid = 3", r"the job \S+ differs in unknown_releases$"),
         (
             "insert into rota_attempts select id, 9, 9, null, 1, 'lost', 1, '', '', '', null from rota_jobs where rowid = 3",
             r"the job \S+ differs in attempt 1$",
