@@ -81,9 +81,11 @@ def read_texts(controls: Iterable[Control], form: Mapping[str, str]) -> dict[str
 
 def _shapes(task: Task[..., Any, Any] | None) -> dict[str, Shape]:
     """Return the shape of each parameter, and under `*` and `**` that of one further argument."""
+    if task is None:
+        return {}
     shapes = {}
     with suppress(ArgumentsError):  # submitting the form reports an unusable annotation
-        for parameter, converter in () if task is None else task.signature.parameters():
+        for parameter, converter in task.signature.parameters():
             shapes[parameter.name] = shape = Describer(_MAX_PARTS).describe(converter, _MAX_DEPTH)
             if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) and shape.parts:
                 shapes["*" if parameter.kind is parameter.VAR_POSITIONAL else "**"] = shape.parts[0]

@@ -69,7 +69,8 @@ def _hidden(value: Any, shown: Any) -> Iterator[str]:
         for key, item in value.items():
             yield from _hidden(item, shown if hidden else shown.get(key))
     elif isinstance(value, list) and (hidden or isinstance(shown, list)):
-        for item, shown_item in zip(value, [shown] * len(value) if hidden else shown, strict=False):
+        shown_items = [shown] * len(value) if hidden else shown
+        for item, shown_item in zip(value, shown_items, strict=False):
             yield from _hidden(item, shown_item)
     elif hidden and value is not None and not isinstance(value, bool):
         yield str(value)
