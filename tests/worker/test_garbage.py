@@ -28,7 +28,7 @@ def garbage_per_job(task: Any) -> float:
     try:
         for _ in range(JOBS):
             run()
-        return gc.collect() / JOBS
+        return gc.collect(0) / JOBS  # only new objects: what an earlier test left may need a second collection
     finally:
         gc.enable()
 
