@@ -199,27 +199,12 @@ def test_a_filter_retries_the_jobs_that_have_the_step(orders: Orders, call: Call
     retry = ("jobs", "retry", "--status", "failed", "--from-step", "embed")
     assert call.json(*retry, "--dry-run")["total"] == 2
     declined = call.result(*retry, input="n\n")
-    assert "embed: is kept, but retries its 1 job that did not succeed" in declined.stderr
+    assert "embed: enqueues its 3 jobs again" in declined.stderr
     assert "skipping 2 jobs without that saved step" in declined.stderr
     assert ("Retry 2 jobs" in declined.output, jobs[0].refresh().status) == (True, "failed")
     assert call(*retry, "--yes") == "retried 2 of 2 jobs\n"
     orders.app.drain()
-    assert ([job.refresh().result() for job in jobs], imports.calls) == ([[0, 10, 20]] * 2, [1, 1])
-
-
-def test_a_filter_skips_a_job_whose_gather_cannot_be_repaired(orders: Orders, call: Call) -> None:
-    imports = Imports(orders.app, at_most_once=True)
-    refused = imports.failed()
-    imports.failed_child().delete()
-    other = imports.failed()
-    result = call.result("jobs", "retry", "--task", "ingest", "--from-step", "embed", "--yes")
-    assert f"job {refused.id} was not retried" in result.stderr
-    assert (refused.refresh().status, other.refresh().status) == ("failed", "scheduled")
-
-
-def test_the_plan_for_new_arguments_repeats_the_whole_gather(orders: Orders, call: Call) -> None:
-    retry = ("jobs", "retry", Imports(orders.app).failed().id, "--from-step", "embed", "--dry-run")
-    assert "embed: enqueues its 3 jobs again" in call(*retry, "--set", "parts=2")
+    assert ([job.refresh().result() for job in jobs], len(imports.calls)) == ([[0, 10, 20]] * 2, 6)
 
 
 @pytest.mark.parametrize("command", ["show", "explain"])

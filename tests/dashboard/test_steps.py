@@ -100,4 +100,4 @@ def test_a_viewer_gets_no_buttons(orders: Orders) -> None:
 def test_the_page_of_a_job_that_raised_a_saved_error_offers_the_retry_from_that_step(memory: Rota) -> None:
     job, client = Imports(memory).failed(), client_of(memory)
     confirmation = follow(client, client.get(f"/jobs/{job.id}"), "Retry from “embed”")
-    assert "retries its 1 job that did not succeed" in text(confirmation)
+    assert "its 3 jobs again" in text(confirmation)

@@ -87,8 +87,6 @@ class Restart(Struct, frozen=True):
     """The items that lose their values: the stored name of a stream, and the first and last number of a range."""
     signals: tuple[tuple[str, str], ...] = ()
     """The signals that are kept: one of `names`, and the name under which its signal, if it has one, is stored anew."""
-    children: tuple[str, ...] = ()
-    """Gathered jobs that are retried with the job if they have failed or were cancelled, even if they run at most once."""
 
 
 class Continuation(Struct, frozen=True, array_like=True):

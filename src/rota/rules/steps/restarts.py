@@ -28,12 +28,6 @@ def forgotten(links: Sequence[Link], step: str) -> list[Link]:
     return list(links[first:])
 
 
-def without_gather(links: Sequence[Link], step: str) -> list[Link]:
-    """Return these `forgotten` links, except the gather `step` and its marks. Its errors and deadline are still forgotten."""
-    kept = (step, step + AT_MOST_ONCE, step + LEADS_TO_ONCE)
-    return [link for link in links if link.name not in kept]
-
-
 def restart(claim: int, links: Sequence[Link], items: Iterable[tuple[Link, str | None]], keep_signals: bool = False) -> Restart:
     """Return what goes with these `forgotten` links. `items` are in the order of each stream, with their steps."""
     names = [link.name for link in links]

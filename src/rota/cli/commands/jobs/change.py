@@ -165,12 +165,7 @@ def _retry_one(
         if not (yes or dry_run):
             confirm(f"Retry job {job.id} without {name!r}?")
     change = Change(
-        Transition.RETRY,
-        followers=followers,
-        from_step=from_step,
-        keep_signals=keep_signals,
-        shown_step=shown_step,
-        edited=edited is not None,
+        Transition.RETRY, followers=followers, from_step=from_step, keep_signals=keep_signals, shown_step=shown_step
     )
     if from_step is not None and dry_run:
         preview_from_step(app, job, change, as_json)

@@ -8,22 +8,18 @@ from rota._utils.formats import plural
 from rota.admin.bulk import Change
 from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.records import step_record
-from rota.admin.steps.restarts import dropped_steps
 from rota.admin.steps.retry_plan import RetryPlan, retry_plan
 from rota.app import Rota
 from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
 from rota.cli.output.secrets import shown_steps
-from rota.errors import ConfigError
 from rota.model import JobRow, State
 from rota.rules.steps.restarts import forgotten
 from rota.stores.previews import previews
 
-_MAX_REFUSALS = 5
-
 
 class StepFilter:
-    """Leaves out the matches of a filter that cannot be retried from a step, and reports them."""
+    """Leaves out the matches of a filter that lack a step, and reports them."""
 
     def __init__(self, app: Rota, step: str) -> None:
         self._store = previews(app.store)
@@ -31,27 +27,16 @@ class StepFilter:
         self._has_reported = False
 
     def select(self, rows: Iterable[JobRow]) -> Iterator[JobRow]:
-        """Yield the jobs that can be retried. The first call that is read to its end reports the others."""
-        lacking, refusals = 0, []
+        """Yield the jobs that have saved the step. The first call that is read to its end reports the others."""
+        lacking = 0
         for job in rows:
-            if not forgotten(links := self._store.steps(job.id), self._step):
-                lacking += 1
-                continue
-            try:
-                dropped_steps(self._store, job, links, self._step)
-            except ConfigError as error:
-                refusals.append(str(error))
-            else:
+            if forgotten(self._store.steps(job.id), self._step):
                 yield job
-        if self._has_reported:
-            return
-        self._has_reported = True
-        if lacking:
+            else:
+                lacking += 1
+        if lacking and not self._has_reported:
             echo(f"skipping {plural(lacking)} without that saved step: a plain retry runs a step that is not saved", err=True)
-        for refusal in refusals[:_MAX_REFUSALS]:
-            echo(refusal, err=True)
-        if more := len(refusals[_MAX_REFUSALS:]):
-            echo(f"and {plural(more, 'more job')}", err=True)
+        self._has_reported = True
 
 
 def preview_from_step(app: Rota, job: JobRow, change: Change, as_json: bool) -> None:
@@ -81,7 +66,7 @@ def print_example(app: Rota, job: JobRow, change: Change) -> None:
 
 
 def _plan(app: Rota, job: JobRow, change: Change) -> RetryPlan:
-    return retry_plan(app.store, job, change.from_step or "", edited=change.edited).without_secrets(shown_steps(app, job))
+    return retry_plan(app.store, job, change.from_step or "").without_secrets(shown_steps(app, job))
 
 
 def _followers(app: Rota, job: JobRow, change: Change) -> int:

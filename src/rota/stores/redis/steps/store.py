@@ -129,7 +129,7 @@ class RedisSteps(RedisFeature):
         return self.retry_from(id, restart, now, only)
 
     def retry_from(self, id: str, restart: Restart, now: Micros | None = None, only: Collection[State] = ()) -> Changed | None:
-        fields = (restart.claim, restart.names, restart.items, restart.signals, [compact_id(each) for each in restart.children])
+        fields = (restart.claim, restart.names, restart.items, restart.signals)
         reply = self._ready().run("retry_from", compact_id(id), state_values(only), *fields, now=now)
         states = _state_change(reply)
         return None if states is None else Changed(id, *states)
