@@ -301,6 +301,40 @@ def test_a_step_must_commit_the_session_of_flask_sqlalchemy(apart, ending, rows)
     assert (job.refresh().status, len(charges)) == (expected[0], len(rows))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("ending", "status"), [("commit", "succeeded"), ("flush", "failed")])
+def test_flask_sqlalchemy_is_checked_on_the_bind_that_a_step_uses(apart, ending, status):
+    web = Flask("shop")
+    web.config["SQLALCHEMY_BINDS"] = {"events": apart.engine.url}
+    db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"poolclass": NullPool})
+    apart.app.wrap_jobs(web.app_context, rolls_back=False)
+
+    def write() -> None:
+        bind = {"bind": db.engines["events"]}
+        db.session.execute(Event.__table__.insert().values(name="new"), bind_arguments=bind)
+        getattr(db.session, ending)()
+        db.session.execute(Event.__table__.select(), bind_arguments=bind).all()
+
+    job = apart.app.task(name="write", max_attempts=1)(lambda: current_job().step("write", write)).enqueue()
+    apart.app.drain()
+    assert (job.refresh().status, "commit in the step" in (job.reason or "")) == (status, status == "failed")
+
+
+@pytest.mark.slow
+def test_a_read_in_an_explicit_sqlite_transaction_is_no_write_of_flask_sqlalchemy(memory):
+    web = Flask("shop")
+    web.config["SQLALCHEMY_DATABASE_URI"] = "sqlite://"
+    db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"connect_args": {"isolation_level": None}})
+    memory.wrap_jobs(web.app_context, rolls_back=False)
+
+    def read() -> None:
+        db.session.connection().exec_driver_sql("begin")
+
+    job = memory.task(name="read")(lambda: current_job().step("read", read)).enqueue()
+    memory.drain()
+    assert job.refresh().status == "succeeded"
+
+
 def test_a_wait_rolls_back_what_the_next_run_repeats(wrapped):
     assert wrapped.run(lambda: wrapped.write("once") or interrupt("wait")) == ("succeeded", ["once"], [])
 

@@ -3,11 +3,16 @@
 from __future__ import annotations
 
 import sys
+from typing import TYPE_CHECKING, Any
 
 from rota._utils.threads import run_to_end
 from rota.execution.steps.run import Run
 from rota.stores.transactions.adapter import Activity
 from rota.stores.transactions.inspection import Aborted, activity_of
+from rota.stores.transactions.sqlite import LEGACY_CONTROL, autocommit_mode
+
+if TYPE_CHECKING:
+    from sqlalchemy import Connection
 
 
 def rollback_refusal(run: Run, step: str) -> str | None:
@@ -42,6 +47,8 @@ def check_flask_session(run: Run, step: str, *, has_run: bool) -> None:
 def _flask_session_has_writes() -> bool:
     from flask import current_app, has_app_context
 
+    from rota.stores.transactions.sqlalchemy import connections_of
+
     db = current_app.extensions.get("sqlalchemy") if has_app_context() else None
     if db is None or not db.session.registry.has():
         return False
@@ -50,10 +57,16 @@ def _flask_session_has_writes() -> bool:
         return True
     if not (session.in_transaction() and session.is_active):
         return False
-    connection = session.connection()
+    return any(map(_has_flushed, connections_of(session.get_transaction())))
+
+
+def _has_flushed(connection: Connection) -> bool:
     try:
         activity = run_to_end(activity_of(connection, blocking=True))
     except Aborted:  # the session's next use raises
         return False
-    # Python's SQLite driver opens a transaction only for a write.
-    return activity is Activity.WRITTEN or (activity is Activity.OPEN and connection.dialect.name == "sqlite")
+    if activity is Activity.OPEN and connection.dialect.name == "sqlite":
+        # Only in its default mode does Python's SQLite driver open a transaction just for a write.
+        driver: Any = connection.connection.driver_connection
+        return driver.isolation_level is not None and autocommit_mode(driver) == LEGACY_CONTROL
+    return activity is Activity.WRITTEN

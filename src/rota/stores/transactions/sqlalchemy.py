@@ -178,8 +178,7 @@ class SqlalchemySession:
     def begin(self) -> Watch | None:
         _bound_system(self.native)
         connection = self.native.connection()
-        if (root := self.native.get_transaction()) is not None:
-            require(root, "_connections", library="SQLAlchemy", purpose="find the connections of an @app.transaction")
+        connections_of(self.native.get_transaction())  # raises before the task runs if this version hides them
         watch = SqlalchemyConnection(connection).begin()
         return None if watch is None else _SessionWatch(watch, self.native)
 
@@ -343,7 +342,7 @@ class _SessionWatch(Watch):
             if not (connection.closed or connection.invalidated):
                 guard_cancel(connection.connection.driver_connection, undo)
 
-        for each in _connections_of(self._root):
+        for each in connections_of(self._root):
             guard(each)
         _listen(self._session, "after_begin", lambda _session, _transaction, connection: guard(connection), undo)
 
@@ -354,7 +353,7 @@ class _SessionWatch(Watch):
             _listen(connection, "before_cursor_execute", refuse, undo)
 
         _listen(self._session, "after_begin", refuse_statements, undo)
-        connections = _connections_of(self._session.get_transaction())
+        connections = connections_of(self._session.get_transaction())
         ended = [_abort(each, self._of_connection.loop, refuse, undo) for each in connections]
         return all(ended)
 
@@ -382,7 +381,7 @@ class _SessionWatch(Watch):
 
     def _others(self) -> list[Connection]:
         own = self._of_connection.connection
-        return [each for each in _connections_of(self._root) if each is not own and each.in_transaction()]
+        return [each for each in connections_of(self._root) if each is not own and each.in_transaction()]
 
     def _commit_others(self) -> None:
         """Commit the session's other connections, just before the watched connection commits.
@@ -489,7 +488,7 @@ class _ClosingSession:
         """Raise for lost jobs, unless the session may have writes that are not flushed yet, or are on another bind."""
         may_raise = False
         with suppress(AttributeError):  # see `_connections_of`
-            connections = _connections_of(self.get_transaction())
+            connections = connections_of(self.get_transaction())
             if len(connections) == 1 and not (self.new or self.dirty or self.deleted):
                 may_raise = _loses_only_jobs(connections.pop())
         _close(self, may_raise=may_raise)
@@ -544,7 +543,7 @@ async def _with_cause(call: Awaitable[None], cause: object) -> None:
         _async_cause.reset(token)
 
 
-def _connections_of(transaction: SessionTransaction | None) -> set[Connection]:
+def connections_of(transaction: SessionTransaction | None) -> set[Connection]:
     """Return the connections that a session's transaction uses.
 
     This reads a private attribute. SQLAlchemy has no public list, and its events would miss a connection that the
@@ -552,6 +551,7 @@ def _connections_of(transaction: SessionTransaction | None) -> set[Connection]:
     """
     if transaction is None:
         return set()
+    require(transaction, "_connections", library="SQLAlchemy", purpose="find the connections of a session")
     return {connection for connection, *_ in list(transaction._connections.values())}
 
 
