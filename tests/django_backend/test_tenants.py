@@ -119,6 +119,20 @@ assert run_until(1) == [("public", "public"), ("shared", "public")], ran
 """)
 
 
+def test_a_tenants_mail_is_queued_before_instrument(run: Callable[[str], str]) -> None:
+    run("""
+from django.core.mail import EmailMessage
+from rota.mail import Mailer
+from rota.mail.django import EmailBackend
+mailer = Mailer(app, "smtp://127.0.0.1:1", sender="shop@example.org")
+message = EmailMessage("Welcome", "Good to have you.", "shop@example.org", ["ada@example.org"])
+with schema_context("acme"):
+    assert EmailBackend(fail_silently=True, mailer="__main__.mailer").send_messages([message]) == 1
+    assert connection.schema_name == "acme"
+assert len(app.jobs(task=mailer.task.name)) == 1
+""")
+
+
 def test_a_job_is_awaited_while_djangos_thread_is_busy(run: Callable[[str], str]) -> None:
     run("""
 import asyncio, threading

@@ -16,6 +16,7 @@ from django.utils.log import AdminEmailHandler
 from mail.sinks import Odd, odd
 from rota import ConfigError, Rota
 from rota.mail import Mailer, MessageRefused
+from rota.mail.django import EmailBackend
 from stores.transactions.drivers import Undone, django_alias
 
 pytestmark = pytest.mark.slow
@@ -158,7 +159,8 @@ def test_options_of_anymail_are_refused_unless_they_only_track(server: Odd, capl
     message = mail.EmailMessage("Welcome", "Good to have you.", None, ["ada@example.org"])
     message.template_id, message.merge_data = "welcome", {"ada@example.org": {"name": "Ada"}}
     with pytest.raises(MessageRefused, match="without its template_id, merge_data"):
-        message.send()
+        EmailBackend(fail_silently=True).send_messages([message])
+    message.esp_extra = {}
     message.template_id, message.merge_data, message.tags = None, None, ["welcome"]
     assert (message.send(), "without its tags" in caplog.text) == (1, True)
 
