@@ -221,7 +221,7 @@ def routes(shop: Shop) -> Iterator[tuple[str, str]]:
             has_body = method == "POST" and not route.endswith(("/cancel", "/retry"))
             response = client.request(method, path, json=body if has_body else None)
             assert response.status_code < 300 or response.status_code == 409, f"{route}: {response.text}"
-            yield f"{method} {route}", response.text
+            yield f"{method} {route}", re.sub(r'"result": ?"/\?key=[^"]*"', "", response.text)  # the caller needs it whole
 
 
 @pytest.fixture
@@ -267,6 +267,13 @@ def test_only_a_secret_is_hidden(
         assert {name for name, text in outputs if SECRET in text} == set()
     else:
         assert {name for name, text in outputs if "[redacted]" in text} == set()
+
+
+def test_a_delivered_result_keeps_a_link_that_repeats_a_secret(call: Call, open_shop: Callable[[str], Shop]) -> None:
+    shop = open_shop(SECRET)
+    id, client = shop.ids["echoed"], TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
+    results = client.get(f"/v1/jobs/{id}").json()["result"], call.json("jobs", "wait", id)["result"]
+    assert results == (f"/?key={SECRET}",) * 2
 
 
 def test_an_operator_can_ask_for_the_secrets(call: Call, open_shop: Callable[[str], Shop]) -> None:

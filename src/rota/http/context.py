@@ -150,7 +150,7 @@ class Context:
 
     def shown(self, row: JobRow) -> Record:
         """Return a job's public JSON form, without its secrets. It may block."""
-        job = as_shown(self.grant, row, job_record(self.secrets(row).job()))
+        job = as_shown(self.grant, row, job_record(self.secrets(row).job(delivers_result=True)))
         return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS if key in job}
 
 

@@ -45,7 +45,7 @@ class Cursor:
         secrets = context.secrets(update.row)
         for name, item in update.items:
             self.after[name] = item.n
-            value = secrets.value(context.redactor.payload(json.dumps(item.value)))
+            value = context.redactor.payload(json.dumps(item.value))
             step = secrets.name(item.step)
             yield event("item", self, {"stream": name, "n": item.n, "value": value, "step": step, "try_id": item.try_id})
         if update.more:

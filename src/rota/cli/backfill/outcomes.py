@@ -149,7 +149,7 @@ class Outcomes:
             return _Outcome("unknown", None, _MAYBE_REPLACED, job.id)
         if lacks_result(self._app, job):
             return _Outcome("no_result", None, secrets.text(job.reason), job.id)
-        return _Outcome(job.state.value, decode_payload(secrets.result_json()), None, job.id)
+        return _Outcome(job.state.value, decode_payload(secrets.delivered_result()), None, job.id)
 
     def _json_row(self, cells: Mapping[str, Any]) -> dict[str, object]:
         """A cell that is a list or an object stays one."""

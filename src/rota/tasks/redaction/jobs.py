@@ -56,8 +56,8 @@ class JobSecrets:
         self._store = store
         self._causes = {} if causes is None else causes
 
-    def job(self) -> JobRow:
-        """Return the job with placeholders for its secrets."""
+    def job(self, *, delivers_result: bool = False) -> JobRow:
+        """Return the job with placeholders for its secrets. See `delivered_result` for `delivers_result`."""
         row = self._job
         assert isinstance(row, JobRow)
         if not self._redactor.hides:
@@ -66,7 +66,7 @@ class JobSecrets:
             row,
             args=self.arguments_json(),
             context=self._context and self._json(self._context),
-            result=self.result_json(),
+            result=self.delivered_result() if delivers_result else self.result_json(),
             reason=self.text(row.reason),
             progress=self.progress(row.progress),
             key=self.key(row.key),
@@ -109,6 +109,10 @@ class JobSecrets:
 
     def result_json(self) -> str | None:
         return self._result and self._json(self._result)
+
+    def delivered_result(self) -> str | None:
+        """Return the result for a caller who will use it. Only secret fields are hidden, so a link with a token stays whole."""
+        return self._result and self._result.text
 
     def context(self) -> Any:
         return self._context and self.value(self._context.shown)

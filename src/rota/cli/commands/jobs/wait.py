@@ -67,7 +67,7 @@ def exit_with_outcome(
         ) from error
     secrets = secrets_of(app, job.row)
     if json_fields is not None:
-        write_json(job_record(secrets.job()) | dict(json_fields))
+        write_json(job_record(secrets.job(delivers_result=True)) | dict(json_fields))
     elif not job.status.final:
         echo(f"job {job.id} is still {job.status}: see rota jobs explain {job.id}", err=True)
     else:
