@@ -45,8 +45,6 @@ CALLS = [
     ("resize", {"kwargs": {"path": "a", "size": "small"}}, {"kwargs": {"path": "a", "size": "huge"}}),
     ("resize", {"args": ["a"], "kwargs": {"size": "small"}}, {"kwargs": {"path": "a"}}),
     ("resize", {"args": ["a", "large", {"leftEdge": 1}]}, {"args": ["a", "large", {"leftEdge": -1}]}),
-    ("resize", {"args": ["a", "large", {"leftEdge": 1}]}, {"args": ["a", "large", {"leftEdge": 1, "topEgde": 1}]}),
-    ("weigh", {"args": [LEAF, []]}, {"args": [LEAF | {"wieght": 1}, []]}),
     ("scalars", {"args": SCALARS}, {"args": [*SCALARS, 1]}),
     ("greet", {"args": [{"fullName": "A", "pin_secret": 1, "referrer": {"fullName": "B"}}]}, {"args": [{}]}),
     (

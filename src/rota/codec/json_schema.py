@@ -89,8 +89,6 @@ class Schemas:
             if len(kinds.keys() - {type(None)}) > 1 and "anyOf" not in schema:  # and only an enum of one type
                 values = schema.pop("enum")
                 schema["anyOf"] = [{"enum": [each for each in values if type(each) is kind]} for kind in kinds]
-            if "properties" in schema and not self.is_output:
-                schema.setdefault("additionalProperties", False)
             if "required" in schema:  # Pydantic's computed fields are not stored
                 fields = schema.get("properties", {})
                 schema["required"] = [name for name in schema["required"] if not fields.get(name, {}).get("readOnly")]

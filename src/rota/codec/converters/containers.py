@@ -213,7 +213,7 @@ class Record(Converter):
             "type": "object",
             "properties": {field.key: field.converter.json_schema(schemas) for field in self.fields},
             "required": [field.key for field in self.fields if field.required],
-        } | ({} if schemas.is_output else {"additionalProperties": False})
+        }
 
     def _build(self, values: dict[str, Any], path: str) -> Any:
         for field in self.fields:

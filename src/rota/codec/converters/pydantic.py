@@ -91,13 +91,6 @@ class Pydantic(Converter):
             def handle_invalid_for_json_schema(self, schema: Any, error_info: str) -> Schema:
                 return {}
 
-            def model_schema(self, schema: Any) -> Schema:
-                """Mark a model that may accept other keys than its fields, because other objects refuse them."""
-                found, cls = super().model_schema(schema), schema["cls"]
-                reads_keys = any(each.info.mode != "after" for each in cls.__pydantic_decorators__.model_validators.values())
-                is_open = reads_keys or schema.get("custom_init") or cls.model_config.get("extra") == "ignore"
-                return {"additionalProperties": True} | found if is_open and "properties" in found else found
-
             def emit_warning(self, kind: Any, detail: str) -> None:
                 """Its warnings are about defaults, which are left out, and about parts that stay open."""
 
