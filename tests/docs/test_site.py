@@ -18,8 +18,8 @@ from rota.worker import Worker
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]  # the first to run builds the site
 
 ROOT = Path(__file__).parents[2]
-INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen", "there", "athere"}
-"""The methods of `Worker` that only the supervisor and the embedded worker call, and the old name of `store_exists`."""
+INTERNAL = {"expire_worker", "report_crash", "crash_row", "bury", "after_fall", "fallen"}
+"""The methods of `Worker` that only the supervisor and the embedded worker call."""
 
 
 @pytest.mark.parametrize(("page", "cls"), [("app", Rota), ("stores", Store), ("workers", Worker)])
@@ -27,7 +27,8 @@ def test_every_method_is_on_its_api_page(site: Path, page: str, cls: type) -> No
     html = (site / "reference" / "api" / page / "index.html").read_text("utf-8")
     methods = [name for name, _ in inspect.getmembers(cls, callable) if not name.startswith("_") and name not in INTERNAL]
     assert methods
-    headings = re.findall(rf"<h3 [^>]*><code>{cls.__name__}\.(\w+)</code>", html)
+    owners = "|".join(each.__name__ for each in cls.__mro__)
+    headings = re.findall(rf"<h3 [^>]*><code>(?:{owners})\.(\w+)</code>", html)
     async_forms = re.findall(r"Async form: <code>(\w+)</code>", html)
     assert sorted(set(methods) - {*headings, *async_forms}) == []
     assert not set(headings) & set(async_forms)

@@ -90,7 +90,7 @@ class Run:
     superseded: bool = False
     """Whether the store undid its claim, and a later run of the job has started."""
     retries_at_once: bool = False
-    """Whether a step has failed whose retry has no delay, so that the next run may have the same claim."""
+    """Whether a step has failed whose retry may be due at once, so that the next run may have the same claim."""
 
 
 @dataclass(eq=False)

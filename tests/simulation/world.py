@@ -448,7 +448,7 @@ class World(logging.Handler):
                 self.promises.require(is_due, f"step retries: job {number} retries before its delay is over")
             self.kernel.sleep(seconds * self.random.uniform(0.1, 0.5))
             if len(earlier) < 2 or number % 2 == 0:
-                run.retries_at_once = not earlier
+                run.retries_at_once = len(earlier) < 2  # a delay may be over when a slow store has saved the failure
                 raise ConnectionError(len(earlier) + 1)
 
         try:
