@@ -126,7 +126,8 @@ def test_a_job_that_is_lost_during_the_wait_runs_again_only_if_its_timeout_allow
         job = pay.using(sequence="account").enqueue()
         try:
             eventually(lambda: any(delay.has_barred_reruns for delay in list(worker._slots.delays.values())))
-            [lost] = app.store.rescue(10, machine_now() + 3600 * SECOND).lost
+            # A rescue skips a worker in the middle of a query.
+            [lost] = eventually(lambda: app.store.rescue(10, machine_now() + 3600 * SECOND).lost)
         finally:
             go.set()
     assert (lost.id, lost.state) == (job.id, state)
