@@ -100,8 +100,7 @@ def retry(
     Select jobs by id or by filter. A filter without --status matches failed jobs. A job cannot be retried while it is running
     or while another unfinished job has its unique key. Exits with status 1 if a job given by id could not be retried.
 
-    With a filter, --from-step skips the jobs that have not saved the step. From a gather that ended in an error, it repeats
-    only the gathered jobs that did not succeed.
+    With a filter, --from-step skips the jobs that have not saved the step.
 
     \b
     Examples:
