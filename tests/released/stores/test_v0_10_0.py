@@ -8,6 +8,8 @@ from released.programs.v0_2_0_dev0_schema25 import RESULTS
 from released.programs.v0_10_0 import Program
 from rota import State
 
+pytestmark = pytest.mark.slow
+
 RELEASE = "0.10.0"
 
 
@@ -23,7 +25,6 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_every_job_goes_on_where_it_was(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):

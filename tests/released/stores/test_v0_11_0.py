@@ -1,0 +1,42 @@
+"""Each store that 0.11.0 wrote opens whole, with a step's retry and an error that quotes a secret."""
+
+import pytest
+
+from released import differences, recorded
+from released.dumps import loaded
+from released.programs.v0_2_0_dev0_schema25 import RESULTS
+from released.programs.v0_11_0 import Program
+
+RELEASE = "0.11.0"
+
+
+@pytest.fixture(params=["sqlite", "postgres", "redis"])
+def opened(request, tmp_path):
+    """The program on the recorded store, and its jobs by name."""
+    stored = recorded(f"{request.param}-contents", RELEASE)
+    with loaded(request.param, request, tmp_path, RELEASE) as url:
+        program = Program(url, tmp_path, version=3)
+        with program.app as app:
+            assert differences(stored["contents"], program.contents()) == []
+            app.resume("*")
+            yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
+
+
+@pytest.mark.slow(unless="sqlite")
+def test_every_job_goes_on_where_it_was(opened):
+    program, jobs = opened
+    for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
+        jobs[name].signal(signal, "yes")
+    program.clock.move(minutes=16)
+    program.app.drain(queues=["default", "parts", "later", "stalls", "desk", "documents"])
+
+    results = RESULTS | {"throttled": "translated", "superseded": "final", "follower": ["final"]}
+    del results["nested"]
+    assert {name: jobs[name].refresh().result() for name in results} == results
+
+
+def test_a_step_is_retried_with_the_arguments_of_its_failed_attempt(opened):
+    program, jobs = opened
+    program.clock.move(hours=2)
+    program.app.drain(queues=["parcels"], schedules=False)
+    assert jobs["shipping"].refresh().result() == [3, "post"]
