@@ -1,4 +1,4 @@
-"""A transaction's end that discards jobs raises or logs, unless a rollback or an exception ended it."""
+"""Jobs that a transaction's end discards are reported, unless a rollback or an exception ended it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from fastapi import Depends, FastAPI, HTTPException
 from flask_sqlalchemy import SQLAlchemy
 from sqlalchemy import text
 from sqlalchemy.ext.asyncio import AsyncSession
-from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
+from sqlalchemy.orm import Session
 from starlette.testclient import TestClient
 
 from rota.errors import ConfigError, JobNotFound, StoreUnavailable
@@ -49,55 +49,24 @@ WATCHED = pytest.mark.parametrize(
 
 @WATCHED
 @pytest.mark.slow(unless="^aiosqlite|sqlite3|^psycopg$|Session, asyncpg")
-def test_a_close_with_nothing_but_jobs_raises(shop: Shop, on: Any, reports: Reports) -> None:
+def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on: Any, reports: Reports) -> None:
     def committed(own: Own) -> Any:
         return own.enqueue(shop.send_receipt.using(connection=own.connection), 1)
 
     async def use(own: Own) -> None:
-        await own.run(shop.order(1))
         await committed(own)
         await call(own, "commit")
-        await own.run("select 1")
-        for _ in range(2):
-            await own.enqueue(shop.app.named("late").using(connection=own.connection), 2)
-        with pytest.raises(ConfigError, match=r"\(late\), enqueued at .*drivers.py:.*call rollback"):
-            await call(own, "close")
-
-    on(use)
-    assert (reports(), shop.found()) == ([], ([1], [1]))
-
-
-@pytest.mark.parametrize("order", ["row job", "job row", "job row job"])
-@on_drivers("aiosqlite", "psycopg", "SQLAlchemy Session, sqlite3", "SQLAlchemy AsyncSession, asyncpg")
-def test_a_close_may_discard_rows_and_jobs_together(shop: Shop, on: Any, reports: Reports, order: str) -> None:
-    async def use(own: Own) -> None:
-        task = shop.send_receipt.using(connection=own.connection)
-        for write in order.split():
-            await (own.run(shop.order(1)) if write == "row" else own.enqueue(task, 1))
+        await own.enqueue(shop.app.named("late").using(connection=own.connection), 2)
         await call(own, "close")
 
     on(use)
-    assert (len(reports()), shop.found()) == (1, ([], []))
+    [report] = reports()
+    assert "(late), enqueued at " in report
+    assert "drivers.py:" in report
+    assert shop.found() == ([], [1])
 
 
-def test_a_session_may_discard_an_unflushed_object_and_returns_its_connection_if_it_raises(sqlite_shop: Shop) -> None:
-    class Base(DeclarativeBase): ...
-
-    class Note(Base):
-        __tablename__ = "notes"
-        id: Mapped[int] = mapped_column(primary_key=True)
-
-    with an_engine(sqlite_shop.url) as engine:
-        with Session(engine) as session:
-            session.add(Note())
-            sqlite_shop.send_receipt.using(connection=session).enqueue(1)
-        for db in session, engine.connect():
-            with pytest.raises(ConfigError, match="was discarded"), db:
-                sqlite_shop.send_receipt.using(connection=db).enqueue(1)
-        assert engine.pool.checkedout() == 0
-
-
-def test_a_generator_that_is_closed_only_logs(sqlite_shop: Shop, reports: Reports) -> None:
+def test_closing_a_generator_does_not_excuse_a_missing_commit(sqlite_shop: Shop, reports: Reports) -> None:
     def sessions(engine: Any) -> Any:
         with Session(engine) as session:
             yield session
@@ -223,7 +192,7 @@ def test_asyncpg_raises_for_a_failed_block(shop: Shop, on: Any) -> None:
 
 
 @on_drivers("aiosqlite", "psycopg", "SQLAlchemy Session, sqlite3", "SQLAlchemy AsyncSession, asyncpg")
-def test_a_close_raises_for_messages_and_signals(shop: Shop, on: Any) -> None:
+def test_a_close_warns_of_messages_and_signals(shop: Shop, on: Any, caplog: pytest.LogCaptureFixture) -> None:
     cart = shop.app.named("cart")
     job = cart.using(key="open").post("item", "tea")
 
@@ -239,10 +208,9 @@ def test_a_close_raises_for_messages_and_signals(shop: Shop, on: Any) -> None:
         await send(job, "signal", "paid", connection=own.connection)
         await call(own, "close")
 
-    with pytest.raises(ConfigError) as raised:
-        on(use)
-    assert [line.partition(", sent at")[0] for line in str(raised.value).splitlines()] == [
-        f"the {what} to job {job.id}" for what in ("message 'item'", "message 'note'", "signal 'paid'")
+    on(use)
+    assert [(record.levelname, record.message.partition(", sent at")[0]) for record in caplog.records] == [
+        ("WARNING", f"the {what} to job {job.id}") for what in ("message 'item'", "message 'note'", "signal 'paid'")
     ]
 
 
@@ -278,13 +246,6 @@ def test_a_released_savepoint_commits_nothing(shop: Shop, on: Any, reports: Repo
     assert len(reports()) == 1
 
 
-def test_a_close_does_not_raise_for_a_job_that_sql_has_committed(postgres_shop: Shop) -> None:
-    with an_engine(postgres_shop.url) as engine, Session(engine) as session:
-        postgres_shop.send_receipt.using(connection=session).enqueue(1)
-        session.execute(text("commit and chain"))
-    assert postgres_shop.found() == ([], [1])
-
-
 def test_a_commit_by_a_block_or_by_sql_is_quiet(postgres_shop: Shop, reports: Reports) -> None:
     shop = postgres_shop
     with closing(psycopg.connect(shop.url)) as connection:
@@ -300,7 +261,7 @@ def test_a_commit_by_a_block_or_by_sql_is_quiet(postgres_shop: Shop, reports: Re
 @pytest.mark.parametrize(
     "driver", [("postgres", "psycopg"), ("postgres", "psycopg, async"), ("sqlite", "aiosqlite")], ids=lambda pair: pair[1]
 )
-def test_a_close_reports_only_the_jobs_that_it_discards(shop: Shop, on: Any) -> None:
+def test_a_close_reports_only_the_jobs_that_it_discards(shop: Shop, on: Any, reports: Reports) -> None:
     async def use(own: Own) -> None:
         for number, (name, end) in enumerate([("kept", "commit"), ("undone", "rollback")]):
             await own.enqueue(shop.app.named(name).using(connection=own.connection), number)
@@ -308,13 +269,12 @@ def test_a_close_reports_only_the_jobs_that_it_discards(shop: Shop, on: Any) -> 
             for statement in [end, "begin"] if shop.url.startswith("sqlite") else [f"{end} and chain"]:
                 await own.run(statement)
         await own.enqueue(shop.app.named("lost").using(connection=own.connection), 2)
-        with pytest.raises(ConfigError, match=r"^job \S+ \(lost\).*$"):
-            await call(own, "close")
+        await call(own, "close")
         with pytest.raises(StoreUnavailable, match=r"your connection to .* does not work"):
             await own.enqueue(shop.send_receipt.using(connection=own.connection), 3)
 
     on(use)
-    assert shop.found() == ([], [0])
+    assert (["(lost)" in report for report in reports()], shop.found()) == ([True], ([], [0]))
 
 
 @pytest.mark.slow
@@ -369,8 +329,9 @@ def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) ->
     web.post("/{status}")(route)
     with TestClient(web) as client:
         assert (client.post("/409").status_code, reports()) == (409, [])
-        with pytest.raises(ConfigError, match=r"test_discarded\.py"):
-            client.post("/200")
+        client.post("/200")
+    [report] = reports()
+    assert __file__ in report
 
 
 def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
@@ -392,8 +353,8 @@ def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
 
         client = web.test_client()
         assert ([client.post(f"/{status}").status_code for status in (409, 500)], reports()) == ([409, 500], [])
-        with pytest.raises(ConfigError, match="was discarded"):
-            client.post("/200")
+        client.post("/200")
+        assert len(reports()) == 1
 
         @sqlite_shop.app.task(name="fails", max_attempts=1)
         def fails() -> None:
@@ -403,4 +364,4 @@ def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
         sqlite_shop.app.wrap_jobs(web.app_context)
         fails.enqueue()
         sqlite_shop.app.drain()
-    assert reports() == []
+    assert sum("was discarded" in report for report in reports()) == 1

@@ -15,7 +15,7 @@ from rota.stores.base.dialect import Dialect, Row, Statement, Steps
 from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps
 from rota.stores.transactions.closing import AsyncClosing, follow
 from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement, require_autocommit_access
-from rota.stores.transactions.uncommitted import Uncommitted, counting_changes, has_only_own_changes
+from rota.stores.transactions.uncommitted import Uncommitted
 
 T = TypeVar("T")
 
@@ -39,17 +39,13 @@ class AiosqliteConnection:
 
     async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
         try:
-            with counting_changes(self.native, self.native):
-                async with _in_transaction(self.native):
-                    return await self._execute(steps, dialect)
+            async with _in_transaction(self.native):
+                return await self._execute(steps, dialect)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _Closing, lambda connection: connection.in_transaction)
-
-    async def ahas_only_jobs(self) -> bool:
-        return has_only_own_changes(self.native, self.native)
 
     async def abegin(self) -> Watch | None:
         begin, must_commit = await _begin_statement(self.native)

@@ -12,15 +12,7 @@ from typing import Any
 from weakref import ref
 
 from rota._introspection.class_swap import observe, original
-from rota.stores.transactions.uncommitted import (
-    Uncommitted,
-    Write,
-    close_cause,
-    discard_error,
-    forget,
-    open_transactions,
-    report,
-)
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, open_transactions
 
 
 def follow(connection: Any, overrides: type, is_open: Callable[[Any], bool]) -> Uncommitted | None:
@@ -52,10 +44,7 @@ def _at_risk(connection: object, cause: object) -> Iterator[Uncommitted | None]:
 
 
 class Closing:
-    """Overrides for a synchronous connection. A subclass supplies the adapter.
-
-    The adapter's `has_only_jobs` returns whether the open transaction is known to have no writes but Rota's.
-    """
+    """Overrides for a synchronous connection. A subclass supplies the adapter."""
 
     _rota_adapter: Any
 
@@ -69,8 +58,6 @@ class Closing:
 
     def close(self) -> None:
         cause = close_cause()
-        lost: list[Write] = []
-        raises = False
         try:
             # Errors are suppressed, because the transaction may have failed or the connection may be broken.
             with _at_risk(self, cause) as transaction, suppress(Exception):
@@ -78,17 +65,12 @@ class Closing:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
                     visible_before = adapter.run(transaction.visible_steps(), dialect)
-                    with suppress(Exception):  # a role may not read the catalog
-                        raises = transaction.may_raise(cause) and adapter.has_only_jobs()
                     original(self).rollback()
                     visible_after = adapter.run(transaction.visible_steps(), dialect)
                     original(self).rollback()  # the second read has begun a transaction
-                    lost = transaction.accidents_among(visible_before - visible_after, cause)
+                    transaction.report_among(visible_before - visible_after, cause)
         finally:
             original(self).close()
-        if lost and raises:
-            raise discard_error(lost)
-        report(lost)
 
 
 class AsyncClosing:
@@ -106,22 +88,15 @@ class AsyncClosing:
 
     async def close(self) -> None:
         cause = close_cause()
-        lost: list[Write] = []
-        raises = False
         try:
             with _at_risk(self, cause) as transaction, suppress(Exception):
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
                     visible_before = await adapter.arun(transaction.visible_steps(), dialect)
-                    with suppress(Exception):
-                        raises = transaction.may_raise(cause) and await adapter.ahas_only_jobs()
                     await original(self).rollback()
                     visible_after = await adapter.arun(transaction.visible_steps(), dialect)
                     await original(self).rollback()  # the second read has begun a transaction
-                    lost = transaction.accidents_among(visible_before - visible_after, cause)
+                    transaction.report_among(visible_before - visible_after, cause)
         finally:
             await original(self).close()
-        if lost and raises:
-            raise discard_error(lost)
-        report(lost)

@@ -19,14 +19,7 @@ from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_s
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
 from rota.stores.transactions.disconnect import disconnect
-from rota.stores.transactions.uncommitted import (
-    ONLY_OWN_WRITES,
-    Uncommitted,
-    close_cause,
-    forget,
-    has_failed,
-    open_transactions,
-)
+from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, has_failed, open_transactions
 
 T = TypeVar("T")
 
@@ -61,9 +54,6 @@ class PsycopgConnection:
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _Closing, _is_between_statements)
-
-    def has_only_jobs(self) -> bool:
-        return self.native.execute(ONLY_OWN_WRITES).rowcount == 1
 
     def begin(self) -> Watch | None:
         if _is_autocommit(self.native):
@@ -115,9 +105,6 @@ class AsyncPsycopgConnection:
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         return follow(self.native, _AsyncClosing, _is_between_statements)
-
-    async def ahas_only_jobs(self) -> bool:
-        return (await self.native.execute(ONLY_OWN_WRITES)).rowcount == 1
 
     async def abegin(self) -> Watch | None:
         if _is_autocommit(self.native):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Awaitable, Callable, Coroutine, Iterator
-from contextlib import ExitStack, contextmanager, nullcontext, suppress
+from contextlib import ExitStack, contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -26,15 +26,10 @@ from rota.stores.transactions.inspection import Aborted
 from rota.stores.transactions.sqlite import autocommit_mode, begin_statement, require_autocommit_access
 from rota.stores.transactions.uncommitted import (
     DELIBERATE,
-    ONLY_OWN_WRITES,
     Uncommitted,
-    Write,
     close_cause,
-    counting_changes,
-    discard_error,
     forget,
     has_failed,
-    has_only_own_changes,
     open_transactions,
     report,
 )
@@ -58,8 +53,6 @@ _async_cause: ContextVar[object] = ContextVar("rota_async_cause")
 
 The call runs in a separate greenlet, which cannot see the caller's exception.
 """
-_lost: ContextVar[list[Write] | None] = ContextVar("rota_lost", default=None)
-"""Collects the writes for which the running `close` raises, once it has returned its connection to the pool."""
 _text = lru_cache(text)
 """Reuses the object for each statement, because SQLAlchemy parses every new object and computes its cache key."""
 # A connection's lock is held while `_abort` runs, so that the connection's `close` waits for the abort.
@@ -96,21 +89,13 @@ class SqlalchemyConnection:
             run(check, dialect)
 
     def run(self, steps: Steps[T], dialect: Dialect) -> T:
-        connection = self.native
         try:
-            driver = connection.connection.driver_connection
-            counting = counting_changes(connection, driver) if self.system == "sqlite" else nullcontext()
-            with counting, _in_transaction(connection):
+            with _in_transaction(self.native):
                 return self._execute(steps, dialect)
         except DBAPIError as error:
             raise dialect.meaning(error) from error
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        observe(self.native, _ClosingConnection)
-        return self.record()
-
-    def record(self) -> Uncommitted | None:
-        """Like `follow`, for a connection that a session closes."""
         connection = self.native
         if self.activity() is Activity.NONE:
             return None
@@ -132,7 +117,7 @@ class SqlalchemyConnection:
             connection.exec_driver_sql(begin)
         elif not connection.in_transaction():
             connection.begin()
-        if (transaction := self.record()) is not None:
+        if (transaction := self.follow(in_test=False)) is not None:
             require_observed(connection.get_transaction(), "SQLAlchemy")
         return _Watch(transaction, connection)
 
@@ -172,8 +157,7 @@ class SqlalchemySession:
         return SqlalchemyConnection(self.native.connection()).run(steps, dialect)
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
-        observe(self.native, _ClosingSession)
-        return SqlalchemyConnection(self.native.connection()).record()
+        return SqlalchemyConnection(self.native.connection()).follow(in_test=in_test)
 
     def begin(self) -> Watch | None:
         _bound_system(self.native)
@@ -431,7 +415,7 @@ class _Ending:
         original(self).rollback()
 
     def close(self) -> None:
-        self._drop(_close_cause_of(self.connection))
+        self._drop(_async_cause.get(DELIBERATE) if self.connection.dialect.is_async else close_cause())
         original(self).close()
 
     def _is_savepoint(self) -> bool:
@@ -449,10 +433,7 @@ class _Ending:
         own_writes = [write for write in transaction.calls if not self._is_savepoint() or write.savepoint == id(self)]
         lost = [write for write in own_writes if write.is_accident(cause)]
         if lost and transaction.is_open():
-            if (collected := _lost.get()) is None:
-                report(lost)
-            else:
-                collected += lost
+            report(lost)
         if not self._is_savepoint():
             transaction.end(discarded=not is_commit)
             forget(self.connection)
@@ -471,55 +452,18 @@ def _release_savepoint(savepoint: _Ending) -> None:
                 write.savepoint = outer
 
 
-class _ClosingConnection:
-    """Overrides `close` to raise for lost jobs, and to keep the pool from reusing a connection that is being aborted."""
+class _Aborting:
+    """Overrides `close` on a connection that is being aborted, so that the pool does not reuse the connection."""
 
-    def close(self: Any) -> None:
-        if (lock := _abort_locks.get(self)) is not None:
-            with lock:  # waits for the abort
-                pass
-            if not self.closed and self.dialect.name == "postgresql":
-                original(self).invalidate()
-        _close(self, may_raise=_loses_only_jobs(self))
+    closed: bool
+    dialect: Any
 
-
-class _ClosingSession:
-    def close(self: Any) -> None:
-        """Raise for lost jobs, unless the session may have writes that are not flushed yet, or are on another bind."""
-        may_raise = False
-        with suppress(AttributeError):  # see `_connections_of`
-            connections = connections_of(self.get_transaction())
-            if len(connections) == 1 and not (self.new or self.dirty or self.deleted):
-                may_raise = _loses_only_jobs(connections.pop())
-        _close(self, may_raise=may_raise)
-
-
-def _close(target: object, *, may_raise: bool) -> None:
-    """Close a session or connection. If it `may_raise`, it raises for the writes that it would otherwise log."""
-    lost: list[Write] = []
-    token = _lost.set(lost if may_raise else None)
-    try:
-        original(target).close()
-    finally:
-        _lost.reset(token)
-    if lost:
-        raise discard_error(lost)
-
-
-def _loses_only_jobs(connection: Connection) -> bool:
-    """Return whether a close may raise, because the transaction is known to have no writes but Rota's."""
-    transaction = open_transactions.get(connection)
-    if transaction is None or not transaction.may_raise(_close_cause_of(connection)) or not transaction.is_open():
-        return False
-    with suppress(Exception):  # the transaction may have failed, or the connection may be broken
-        if connection.dialect.name == "sqlite":
-            return has_only_own_changes(connection, connection.connection.driver_connection)
-        return connection.exec_driver_sql(ONLY_OWN_WRITES, execution_options=_NO_STREAMING).first() is not None
-    return False
-
-
-def _close_cause_of(connection: Connection) -> object:
-    return _async_cause.get(DELIBERATE) if connection.dialect.is_async else close_cause()
+    def close(self) -> None:
+        with _abort_locks[self]:  # waits for the abort
+            pass
+        if not self.closed and self.dialect.name == "postgresql":
+            original(self).invalidate()
+        original(self).close()
 
 
 class _AsyncClosing:
@@ -559,7 +503,7 @@ def _abort(connection: Connection, loop: AbstractEventLoop | None, refuse: Refus
     """Implement `Watch.abort`. Later statements are refused, because SQLAlchemy would reconnect after a rollback."""
     _listen(connection, "before_cursor_execute", refuse, undo)
     with _abort_locks.setdefault(connection, threading.Lock()):
-        observe(connection, _ClosingConnection)
+        observe(connection, _Aborting)
         if connection.invalidated or not connection.in_transaction():
             return True
         raw = connection.connection.driver_connection

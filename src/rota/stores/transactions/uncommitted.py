@@ -1,8 +1,8 @@
 """Follows the jobs, messages and signals in a caller's transaction, and reports any that are discarded by accident.
 
 There are two kinds of accident. One is the commit of a failed transaction. The other is a transaction that ends with no commit,
-no explicit rollback and no exception in flight. Both raise. The second kind is only logged if the transaction may have the
-caller's own writes too, because a close is a legal way to discard rows and jobs together.
+no explicit rollback and no exception in flight. The first kind raises. The second gets only a warning: a close is a legal way
+to discard a transaction, and frameworks skip their other cleanup if a close raises.
 
 No driver has an event that tells a rollback from a close. So the adapters override `rollback` and `close` with
 `class_swap.observe`, only on the objects that carry jobs.
@@ -14,8 +14,8 @@ import logging
 import os
 import sys
 from collections import deque
-from collections.abc import Callable, Iterable, Iterator, Sequence
-from contextlib import contextmanager, suppress
+from collections.abc import Callable, Iterable, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import cache
 from typing import Any, Protocol
@@ -24,7 +24,6 @@ from weakref import WeakKeyDictionary, ref
 from rota._utils.modules import imported_module
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Steps
-from rota.stores.shared.transfer_lock import TABLES
 
 log = logging.getLogger("rota")
 
@@ -37,12 +36,6 @@ _FAILED = (
     "a statement in its transaction failed, so PostgreSQL turned the commit into a rollback: run a statement whose error you "
     "catch in a savepoint, such as session.begin_nested() or connection.transaction()"
 )
-ONLY_OWN_WRITES = f"""
-    select 1 from pg_locks join pg_class on pg_class.oid = relation
-    where pid = pg_backend_pid() and mode not in ('AccessShareLock', 'RowShareLock') and relkind in ('r', 'p', 'f')
-    having bool_and(relname in {(*TABLES, "rota_migrations")})
-"""  # noqa: S608  # the names are constants
-"""Returns a row if a Postgres transaction has written to Rota's tables, and to no other. A write keeps its table's lock."""
 _IN_ERROR = 3
 """libpq's status of a failed transaction."""
 
@@ -51,8 +44,6 @@ Stored = tuple[str, str | None, int]
 
 DELIBERATE = object()
 """The cause of a close that is meant to discard every job."""
-_GENERATOR_EXIT = object()
-"""The cause of a close by a generator that is being closed or collected. It is no excuse, but nobody would see an error."""
 
 tearing_down = False
 """Set while a test is torn down. Its fixtures close their connections in order to discard what the test wrote."""
@@ -106,7 +97,7 @@ class Write:
         `cause` is a result of `close_cause`. A close with no cause is an accident. So is a close whose exception was already
         being handled when the write was made.
         """
-        return cause is None or cause is _GENERATOR_EXIT or cause in self.handling
+        return cause is None or cause in self.handling
 
     def __str__(self) -> str:
         if self.link is None:
@@ -209,27 +200,25 @@ class Uncommitted:
             seen.update((job, link, number) for number, _ in links)
         return seen
 
-    def may_raise(self, cause: object) -> bool:
-        """Return whether an end with this cause may raise for the writes. It must not mask an exception in flight."""
-        return cause is None and bool(self.calls) and not self.is_declared
-
-    def accidents_among(self, discarded: set[Stored], cause: object) -> list[Write]:
-        """Return the writes that are among `discarded`, and for which a close with this cause is an accident."""
+    def report_among(self, discarded: set[Stored], cause: object) -> None:
+        """Report the writes that are among `discarded`, and for which a close with this cause is an accident."""
         discarded_keys = {(job, link) for job, link, _ in discarded}
-        return [write for write in self.calls if (write.id, write.link) in discarded_keys and write.is_accident(cause)]
+        report(write for write in self.calls if (write.id, write.link) in discarded_keys and write.is_accident(cause))
 
     def failed_commit(self, cause: object) -> ConfigError | None:
-        """Return the error for the commit of a failed transaction. If the commit may not raise, log the writes instead."""
-        if self.may_raise(cause):
-            return discard_error(self.calls, _FAILED)
+        """Return the error for the commit of a failed transaction. `cause` is a result of `close_cause`.
+
+        The writes are logged instead if the error would mask an exception in flight, or that of an `@app.transaction`.
+        """
+        if cause is None and self.calls and not self.is_declared:
+            lines = [f"{write} was discarded because {_FAILED}" for write in _last_of_each_line(self.calls)]
+            return ConfigError("\n".join(lines))
         report(self.calls, _FAILED, logging.ERROR)
         return None
 
 
 open_transactions: WeakKeyDictionary[Any, Uncommitted] = WeakKeyDictionary()
 """The transaction of each connection. A pool, a driver or the garbage collector may end a transaction unnoticed."""
-_own_changes: WeakKeyDictionary[Any, int] = WeakKeyDictionary()
-"""Each SQLite connection's `total_changes` when its transaction last had only Rota's writes. That count never falls."""
 
 
 def forget(connection: object, *, discarded: bool = False) -> None:
@@ -248,20 +237,6 @@ def has_failed(driver_connection: object) -> bool | None:
     return None if status is None else bool(status == _IN_ERROR)
 
 
-@contextmanager
-def counting_changes(connection: object, sqlite: Any) -> Iterator[None]:
-    """Surround Rota's writes on a SQLite connection, for `has_only_own_changes`. `sqlite` is the driver's connection."""
-    is_alone = not sqlite.in_transaction or has_only_own_changes(connection, sqlite)
-    yield
-    if is_alone:
-        _own_changes[connection] = sqlite.total_changes
-
-
-def has_only_own_changes(connection: object, sqlite: Any) -> bool:
-    """Return whether Rota has begun this SQLite transaction, and nobody else has changed a row in it."""
-    return bool(_own_changes.get(connection) == sqlite.total_changes)
-
-
 def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = logging.WARNING) -> None:
     """Log that these writes were discarded."""
     for write in _last_of_each_line(calls):
@@ -271,24 +246,19 @@ def report(calls: Iterable[Write], reason: str = _NO_COMMIT, level: int = loggin
             write.observer.discarded(message)
 
 
-def discard_error(calls: Iterable[Write], reason: str = _NO_COMMIT) -> ConfigError:
-    """Return the error for writes that were discarded."""
-    return ConfigError("\n".join(f"{write} was discarded because {reason}" for write in _last_of_each_line(calls)))
-
-
 def _last_of_each_line(calls: Iterable[Write]) -> Iterable[Write]:
     """Return one write for each subject and calling line of source code."""
     return {(write.subject, write.line): write for write in calls}.values()
 
 
 def close_cause() -> object:
-    """Return what may excuse a close at this point: `DELIBERATE`, `_GENERATOR_EXIT`, an exception's identity, or `None`."""
+    """Return what may excuse a close at this point: `DELIBERATE`, the identity of an exception, or `None`."""
     if tearing_down or _flask_request_failed():
         return DELIBERATE
     error = sys.exception()
-    if error is None:
+    if error is None or isinstance(error, GeneratorExit):
         return None
-    return _GENERATOR_EXIT if isinstance(error, GeneratorExit) else _identity(error)
+    return _identity(error)
 
 
 def _handled_exceptions() -> tuple[object, ...]:
