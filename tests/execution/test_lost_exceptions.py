@@ -1,4 +1,4 @@
-"""A job fails if its task loses a control-flow exception by accident, but not if it catches one on purpose."""
+"""A job fails if a function makes its own control-flow exception useless, but not if a caller handles one."""
 
 from __future__ import annotations
 
@@ -42,18 +42,14 @@ def function_with(body, path):
     [
         ("try: raise Abandon('gone')\nexcept Exception: pass", SWALLOWED % (10, "Abandon")),
         ("try: raise Snooze(5)\nexcept: return 1", SWALLOWED % (10, "Snooze")),
-        ("try: await abusy()\nexcept (OSError, Exception) as e: print(e)", SWALLOWED % (10, "Retry")),
-        ("try: busy()\nexcept rota.Snooze: pass\nexcept Exception: pass", SWALLOWED % (11, "Retry")),
-        ("try:\n try: busy()\n except Retry: raise\nexcept Exception: pass", SWALLOWED % (12, "Retry")),
-        ("try: busy()\nexcept Exception:\n if time: return\n raise", SWALLOWED % (10, "Retry")),
-        ("with contextlib.suppress(Exception): busy()", SWALLOWED % (9, "Retry")),
-        ("try:\n try: busy()\n except Exception: pass\nexcept Exception: pass", SWALLOWED % (11, "Retry")),
-        ("lock = memoryview(b'')\ntry:\n with lock: busy()\nexcept Exception: pass", SWALLOWED % (12, "Retry")),
+        ("try: raise Retry(5)\nexcept Snooze: pass\nexcept (OSError, Exception): pass", SWALLOWED % (11, "Retry")),
+        ("with contextlib.suppress(Exception): raise Retry(5)", SWALLOWED % (9, "Retry")),
+        ("try:\n try: raise Retry(5)\n finally: pass\nexcept Exception: pass", SWALLOWED % (12, "Retry")),
         (
             "def make(): return Retry(5)\ndef error(): return make()\ntry: raise error()\nexcept: pass",
             SWALLOWED % (12, "Retry"),
         ),
-        ("try: busy()\nexcept Exception: pass\nrota.current_job().sleep('nap', 600)", SWALLOWED % (10, "Retry")),
+        ("try: raise Retry(5)\nexcept Exception: pass\nrota.current_job().sleep('nap', 600)", SWALLOWED % (10, "Retry")),
         ("rota.Retry(\n after=5)", UNRAISED % "Retry"),
         ("Busy()", UNRAISED % "Busy"),
     ],
@@ -69,10 +65,13 @@ def test_a_lost_exception_fails_the_job_for_good(app, tmp_path, body, message):
 @pytest.mark.parametrize(
     "body",
     [
-        "try: busy()\nexcept Again: pass\nexcept Exception: pass",
+        "for last in False, True:\n try: return last or busy()\n except Exception:\n  if last: raise",
+        "try: raise Retry(5)\nexcept Exception:\n if time: return\n raise",
+        "manager = contextlib.suppress(Retry)\ntry:\n with manager: raise Retry(5)\nexcept Exception: pass",
+        "try: raise Retry(5)\nexcept Again: pass\nexcept Exception: pass",
         "try: raise Busy()\nexcept (rota.Retry, Exception): pass",
         "try: busy()\nexcept [Retry][0]: pass\nexcept Exception: pass",
-        "try: busy()\nexcept Exception as e: print(isinstance(e, Retry))",
+        "try: raise Busy()\nexcept Exception as e: print(isinstance(e, Retry))",
         "try:\n with contextlib.suppress(Retry): busy()\nexcept Exception: pass",
         "try:\n try: busy()\n except Retry: pass\nexcept Exception: pass",
         "try: busy()\nexcept Retry: pass\ntry: pass\nexcept Exception: pass",
@@ -83,34 +82,21 @@ def test_a_lost_exception_fails_the_job_for_good(app, tmp_path, body, message):
         "print(Retry(5))",
     ],
 )
-def test_an_exception_that_is_handled_on_purpose_changes_nothing(app, tmp_path, body):
+def test_an_exception_that_is_handled_on_purpose_changes_nothing(app, tmp_path, body, caplog):
     job = app.task(name="work")(function_with(body, tmp_path / "shop.py")).enqueue()
     app.drain()
     assert job.refresh().status == "succeeded"
+    assert "handler" not in caplog.text
 
 
 @pytest.mark.parametrize("is_the_task", [False, True])
-def test_an_installed_package_fails_only_its_own_tasks(app, tmp_path, is_the_task):
-    (tmp_path / "site-packages").mkdir()
-    installed = function_with("try: busy()\nexcept Exception: pass", tmp_path / "site-packages" / "shop.py")
-
-    def work():
-        installed()
-
-    job = app.task(name="work")(installed if is_the_task else work).enqueue()
+def test_a_caller_that_discards_all_exceptions_gets_a_warning_in_the_tasks_own_package(app, tmp_path, caplog, is_the_task):
+    path = tmp_path / "shop.py"
+    caller = function_with("try: busy()\nexcept Exception: pass", path)
+    job = app.task(name="work")(caller if is_the_task else lambda: caller()).enqueue()
     app.drain()
-    assert job.refresh().status == ("failed" if is_the_task else "succeeded")
-
-
-def test_a_library_beside_the_applications_modules_is_known_by_its_record(app, tmp_path, monkeypatch):
-    monkeypatch.syspath_prepend(tmp_path)
-    (tmp_path / "retrying-1.0.dist-info").mkdir()
-    (tmp_path / "retrying-1.0.dist-info" / "RECORD").write_text("retrying.py,,\n")
-    body = "try: busy()\nexcept Exception: pass"
-    functions = {name: function_with(body, tmp_path / f"{name}.py") for name in ("retrying", "shop")}
-    jobs = app.task(name="work")(lambda name: functions[name]()).enqueue_many([("retrying",), ("shop",)])
-    app.drain()
-    assert [job.refresh().status for job in jobs] == ["succeeded", "failed"]
+    assert job.refresh().status == "succeeded"
+    assert ((SWALLOWED % (10, "Retry")).format(path) in caplog.text) is is_the_task
 
 
 def test_a_batch_may_catch_an_exception_to_return_it(app, caplog):
