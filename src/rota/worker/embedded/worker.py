@@ -22,6 +22,7 @@ from rota._utils.clock import SECOND, to_duration
 from rota._utils.contexts import inherited
 from rota._utils.fork import in_child
 from rota._utils.loops import EventLoop, running_loop
+from rota._utils.modules import imported_module
 from rota._utils.threads import without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
@@ -382,7 +383,7 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None],
     try:
         await asyncio.shield(ended)
     except asyncio.CancelledError:
-        anyio = sys.modules.get("anyio") if shield else None
+        anyio = imported_module("anyio", "CancelScope") if shield else None
         # A cancelled AnyIO scope cancels every await. Waiting again each time would spin, and starve the call of the GIL.
         with nullcontext() if anyio is None else anyio.CancelScope(shield=True):
             while not ended.done():
