@@ -276,6 +276,17 @@ def test_a_registered_type_works_wherever_it_is_annotated() -> None:
         stored(Any, Money(5))
 
 
+def test_a_registered_type_without_eq_may_come_back_with_its_set_in_another_order() -> None:
+    class Audience:
+        def __init__(self, ids: Iterable[int]) -> None:
+            self.ids = set(ids)
+
+    register_type(Audience, encode=lambda audience: list(audience.ids), decode=Audience)
+    audience = Audience([7, 15])  # they collide at the end of the set's table, so each rebuild swaps them
+    for kind in (Audience, Audience | list[int]):
+        assert list(round_trip(kind, audience).ids) == list(audience.ids)[::-1]
+
+
 def test_a_registration_replaces_the_form_of_a_dataclass_also_without_the_task() -> None:
     register_type(Card, encode=lambda card: card.number, decode=Card)
     assert stored(Box[Card], Box(Card("1"))) == {"content": "1"}

@@ -21,8 +21,8 @@ def register_type(cls: type[T], *, encode: Callable[[T], Any], decode: Callable[
     """Allow a class in the annotations of arguments and results, for every app in this process.
 
     `encode` returns plain JSON values (strings, numbers, booleans, `None`, lists and dicts), and `decode` receives them. Both
-    also run at enqueue, to check the round trip. Register the class before its tasks are first used, in a module that both
-    producers and workers import. A later registration replaces an earlier one.
+    also run at enqueue, and a class's `__eq__` checks the round trip. Register the class before its tasks are first used, in a
+    module that both producers and workers import. A later registration replaces an earlier one.
 
     >>> from fractions import Fraction
     >>> register_type(Fraction, encode=str, decode=Fraction)

@@ -124,11 +124,9 @@ class Registered(Converter):
         raw = self._encode(value, path)
         decoded = self.load(raw, path)
         with user_code(path, f"comparing {self.cls.__qualname__} values"):
-            equal = None if value.__class__.__eq__ is object.__eq__ else value == decoded
-        if not isinstance(equal, bool):
-            # Without `__eq__`, or with an elementwise one, only the JSON can be compared, unless it differs each time.
-            equal = self._encode(decoded, path) == raw or self._encode(value, path) != raw
-        if not equal:
+            # Only a plain `__eq__` shows a loss. The JSON of equal values may differ, as in the order of a set.
+            is_changed = value.__class__.__eq__ is not object.__eq__ and (value == decoded) is False
+        if is_changed:
             raise ArgumentsError(
                 f"{path} is {brief(value)} and would come back as {brief(decoded)}: "
                 f"the functions registered for {self.cls.__qualname__} must restore an equal value"
