@@ -7,6 +7,7 @@ from base64 import b64encode
 from email import policy
 from email.message import EmailMessage
 from email.mime.text import MIMEText
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -315,6 +316,19 @@ def test_compose_refuses_the_names_and_types_of_attachments_that_hold_a_line_bre
             letter(attachments=[attachment])
 
 
+@pytest.mark.parametrize(
+    ("attachment", "words"),
+    [
+        (("Invoice.pdf", "files/a81f.pdf"), "application/pdf.* not text.*read_bytes"),
+        (("notes.txt", Path("a81f.txt")), "content is a .*Path.*read_bytes"),
+        (("Invoice.pdf", b"%PDF", "pdf"), "such as application/pdf"),
+    ],
+)
+def test_an_attachment_that_would_arrive_broken_is_refused(attachment: Any, words: str) -> None:
+    with pytest.raises(MessageRefused, match=words):
+        letter(attachments=[attachment])
+
+
 def test_a_message_in_a_file_is_attached_as_a_file(shop: Mailer) -> None:
     inner = letter(text="ü" * 2_000).as_bytes()
     [attached] = shop.letter(letter(attachments=[("old.eml", inner)])).message.iter_attachments()
@@ -335,6 +349,10 @@ def test_compose_reads_files_and_takes_html_alone(shop: Mailer, tmp_path: Any) -
         (("orders.csv", "Grüße\n"), "text/csv", "utf-8", "Grüße\n".encode()),
         (("orders.csv", b"\xfc"), "text/csv", None, b"\xfc"),
         (("orders.csv", b"\xc3\xbc", "text/csv; charset=latin-1"), "text/csv", "latin-1", b"\xc3\xbc"),
+        (("invite", b"\xc3\xbc", "text/calendar; method=REQUEST"), "text/calendar", "utf-8", b"\xc3\xbc"),
+        (("bill.pdf", b"%PDF", None), "application/pdf", None, b"%PDF"),
+        (("orders.json", "[]"), "application/json", None, b"[]"),
+        (("logo", "<svg/>", "Image/SVG+XML; a=b"), "image/svg+xml", None, b"<svg/>"),
         ("notes.txt", "text/plain", "utf-8", "ü".encode()),
     ],
 )

@@ -4,16 +4,22 @@ from __future__ import annotations
 
 import mimetypes
 from collections.abc import Mapping, Sequence
-from email.message import EmailMessage
+from email.message import EmailMessage, Message
 from os import PathLike
 from pathlib import Path
 
-from rota.codec.values import brief
+from rota.codec.values import brief, describe_type
 from rota.mail.errors import MessageRefused
 from rota.mail.message.headers import check_text
 
-Attachment = str | PathLike[str] | tuple[str, bytes | str] | tuple[str, bytes | str, str]
-"""A path, or a file name and content with an optional MIME type such as `application/pdf`. Text is sent as UTF-8."""
+Attachment = str | PathLike[str] | tuple[str, bytes | str] | tuple[str, bytes | str, str | None]
+"""A path, or a file name and content with an optional MIME type such as `application/pdf`. By default the name gives the type.
+
+The content may be a `str` only for a textual type, such as `text/csv`, JSON or XML. It is sent as UTF-8.
+"""
+
+_TEXTUAL_FORMATS = frozenset({"json", "jsonl", "ndjson", "xml", "yaml", "toml", "csv", "sql", "javascript", "sh", "rtf", "ics"})
+"""The subtypes and suffixes that are text outside `text/*`, as in `application/json` and `image/svg+xml`."""
 
 
 def compose(
@@ -75,18 +81,44 @@ def _attach(message: EmailMessage, attachment: Attachment) -> None:
     if isinstance(attachment, str | PathLike):
         attachment = (Path(attachment).name, Path(attachment).read_bytes())
     name, content, *given = attachment
-    kind = given[0] if given else _type_of(name)
-    maintype, _, subtype = str(kind).partition("/")
-    if maintype.lower() in ("message", "multipart"):
-        maintype, subtype = "application", "octet-stream"
+    kind = given[0] if given and given[0] else _type_of(name)
     try:
-        data = content.encode() if isinstance(content, str) else content
-        # Text without a charset counts as ASCII. Bytes keep a charset that their type names.
-        is_utf8_text = maintype.lower() == "text" and (isinstance(content, str) or (";" not in subtype and _is_utf8(data)))
-        params = {"charset": "utf-8"} if is_utf8_text else None
-        message.add_attachment(data, maintype=maintype, subtype=subtype, filename=name, params=params)
+        _add_part(message, name, content, str(kind))
     except ValueError as error:
         raise MessageRefused(f"the attachment {brief(name)} of type {brief(kind)} cannot be added: {error}") from error
+
+
+def _add_part(message: EmailMessage, name: str, content: object, kind: str) -> None:
+    """Raises `ValueError` if the part would be invalid, or its content may be a path."""
+    media_type, separator, parameters = kind.partition(";")
+    maintype, _, subtype = media_type.strip().lower().partition("/")
+    if not maintype or not subtype:
+        raise ValueError("pass a MIME type such as application/pdf, or leave it out")
+    if isinstance(content, str) and _is_textual(maintype, subtype):
+        data, is_utf8 = content.encode(), True
+    elif isinstance(content, bytes | bytearray | memoryview):
+        data = bytes(content)
+        is_utf8 = not _names_charset(kind) and _is_utf8(data)
+    else:
+        problem = ", but its type is not text" if isinstance(content, str) else ""
+        raise ValueError(
+            f"its content is {describe_type(content)}{problem}: pass bytes, such as Path(path).read_bytes() or text.encode()"
+        )
+    if maintype in ("message", "multipart"):
+        message.add_attachment(data, maintype="application", subtype="octet-stream", filename=name)
+        return
+    params = {"charset": "utf-8"} if maintype == "text" and is_utf8 else None  # text without a charset counts as ASCII
+    message.add_attachment(data, maintype=maintype, subtype=subtype + separator + parameters, filename=name, params=params)
+
+
+def _is_textual(maintype: str, subtype: str) -> bool:
+    return maintype == "text" or subtype.rpartition("+")[2].removeprefix("x-") in _TEXTUAL_FORMATS
+
+
+def _names_charset(kind: str) -> bool:
+    part = Message()
+    part["Content-Type"] = kind
+    return bool(part.get_content_charset())
 
 
 def _type_of(name: str) -> str:
