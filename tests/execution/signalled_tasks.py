@@ -39,6 +39,16 @@ def sleep(then: str) -> str:
     return "slept"
 
 
+@app.batch(size=2, wait=0, isolated=True, soft_timeout=0.05, timeout=60, max_attempts=1)
+def sleep_together(_items: list[str]) -> None:
+    sleep_until_soft_timeout()
+
+
+@app.task(isolated=True, soft_timeout=0.05, max_attempts=1)
+def sleep_on(_item: str) -> None:
+    sleep_until_soft_timeout()
+
+
 @app.task(isolated=True, soft_timeout=0.05)
 def sleep_carelessly() -> None:
     try:

@@ -10,7 +10,7 @@ from contextvars import ContextVar
 
 import pytest
 
-from execution.signalled_tasks import app, sleep, sleep_carelessly
+from execution.signalled_tasks import app, sleep, sleep_carelessly, sleep_on, sleep_together
 from rota import ConfigError, Rota, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolation.main import _Sender
@@ -27,6 +27,17 @@ def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
         assert "caught SoftTimeout" in careless.wait(60).reason
         hung = sleep.using(timeout=0.3).enqueue("hang")
         assert "timed out after 0.3 s" in hung.wait(60).reason
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("task", "timeout", "seconds"),
+    [(sleep, 60.05, 0.1), (sleep_together, 60.05, 0.1), (sleep, 59.97, 0.02), (sleep, 59.95, 0.05), (sleep_on, 60, 0.05)],
+    ids=["longer", "batch", "shorter", "no longer than the time between them", "task without a timeout"],
+)
+def test_a_jobs_timeout_moves_its_tasks_soft_timeout(task, timeout, seconds):
+    with app, working(app, concurrency=1):
+        assert f"soft timeout after {seconds} s" in task.using(timeout=timeout).enqueue("raise").wait(60).reason
 
 
 def test_an_alarm_ends_with_its_block():

@@ -64,7 +64,7 @@ class BatchTask(Task[[T], R, C_co], Generic[T, R, C_co]):
         self.__wrapped__ = function = self.batching.function
         self.entry_point = entry_point(function) or function
         if self.soft_timeout is not None:
-            self.entry_point = with_soft_timeout(self.entry_point, self.soft_timeout)
+            self.entry_point = with_soft_timeout(self.entry_point, self.soft_timeout, self.timeout)
 
     def __call__(self, items: list[T], /) -> C_co:  # type: ignore[override]
         result: C_co = self.batching.function(items)

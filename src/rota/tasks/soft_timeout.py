@@ -9,7 +9,7 @@ from rota._utils.clock import SECOND, Duration, Micros, monotonic
 from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, SoftTimeout
 from rota.model.control import announce
-from rota.rules.options import check_timeout
+from rota.rules.options import check_timeout, timeout_in
 from rota.tasks.current_job import running_job
 
 if TYPE_CHECKING:
@@ -32,15 +32,27 @@ def check_soft_timeout(given: Duration, timeout: Micros | None, *, isolated: boo
     return span
 
 
-def with_soft_timeout(function: Callable[..., Any], span: Micros) -> Callable[..., Any]:
-    """Return a function that calls this one, and raises `SoftTimeout` inside it after `span`."""
-    seconds = span / SECOND
+def soft_timeout_of_job(soft_timeout: Micros, task_timeout: Micros | None, job_timeout: Micros | None) -> Micros:
+    """Return the soft timeout that leaves a job with its own timeout as long to clean up as its task does.
+
+    The task's soft timeout stays if there is no such time to keep, or if keeping it would leave the job no time to run.
+    """
+    if task_timeout is None or job_timeout is None:
+        return soft_timeout
+    cleanup = task_timeout - soft_timeout
+    return job_timeout - cleanup if job_timeout > cleanup else soft_timeout
+
+
+def with_soft_timeout(function: Callable[..., Any], soft_timeout: Micros, timeout: Micros | None) -> Callable[..., Any]:
+    """Return a function that calls this one, and raises `SoftTimeout` inside it. The two timeouts are the task's."""
     latest: tuple[object, float] = None, 0.0
     """The claim that this process runs, and its deadline. A step's retry calls the function again with the same claim."""
 
     def call(*args: Any, **kwargs: Any) -> Any:
         nonlocal latest
         claim = None if (job := running_job()) is None else job._claimed
+        job_timeout = None if claim is None else timeout_in(claim.context)
+        seconds = soft_timeout_of_job(soft_timeout, timeout, job_timeout) / SECOND
         if claim is None or claim is not latest[0]:
             latest = claim, monotonic() + seconds
         with alarm.raising_after(
