@@ -115,6 +115,8 @@ class RehearsedAttempt(Attempt):
             )
         if (inside := self._inside_step()) is not None:
             return inside
+        if steps.refusal is not None:
+            return Finding(Verdict.UNJUDGED, f"it would fail if it begins another step, because {steps.refusal}")
         warning = next(iter(self._warnings), self._refused)
         return Finding(Verdict.OK) if warning is None else Finding(Verdict.WARNS, warning)
 

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
+_MAX_NAMES = 5
 _RAISE_VERSION = "raise its version and keep the old path behind current_job().version"
 
 
@@ -16,6 +19,11 @@ def mismatch(problem: str, otherwise: str) -> str:
 def mismatch_warning(problem: str, otherwise: str) -> str:
     """Like `mismatch`, for a run that goes on."""
     return f"{problem}. If a deploy changed the task, {_RAISE_VERSION}. Otherwise {otherwise}"
+
+
+def differences(names: Sequence[str]) -> str:
+    """Return the remark that names the changed arguments of a step, if any are known."""
+    return f" (changed: {', '.join(names[:_MAX_NAMES])})" if names else ""
 
 
 def retry_from(step: str) -> str:

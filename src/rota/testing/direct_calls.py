@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta
 from itertools import chain, count
@@ -23,6 +24,8 @@ from rota.rules.steps.attempts import is_for_job, next_delay
 from rota.rules.versions import check_version
 from rota.tasks.current_job import CurrentJob, as_current
 from rota.tasks.steps.methods import StepOptions
+
+_in_step = ContextVar("rota_fake_step", default=False)
 
 
 @contextmanager
@@ -135,15 +138,18 @@ class _Attempt:
     def _retrying(self, number: int, options: StepOptions | None) -> Iterator[None]:
         """Swallow the error of a step's attempt if another follows."""
         outer, self._step_attempt = self._step_attempt, None if options is None else number
+        is_inner = _in_step.get()
+        token = _in_step.set(True)
         try:
             yield
         except Exception as error:
             if options is None or is_for_job(error):
                 raise
-            if next_delay(error, number, *options.attempts(self.job.max_attempts, DEFAULT), 0.5) is None:
+            if next_delay(error, number, *options.attempts(1 if is_inner else self.job.max_attempts, DEFAULT), 0.5) is None:
                 raise
         finally:
             self._step_attempt = outer
+            _in_step.reset(token)
 
     def step(
         self,

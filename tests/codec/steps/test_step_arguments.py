@@ -16,7 +16,7 @@ import pytest
 from pydantic import Field
 
 from rota.codec.previews import Cut, cut
-from rota.codec.steps.arguments import StepArguments, split_digest, with_digest
+from rota.codec.steps.arguments import Digest, StepArguments, split_digest, with_digest
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
 Color = Enum("Color", ["RED", "BLUE"])
@@ -48,7 +48,7 @@ def digest(*args, **kwargs):
 def test_the_digest_that_stores_hold_never_changes():
     values = [None, True, -7, 0.1, Decimal("1.50"), "é\ud800", b"x", UUID(int=5), NOON, NOON.date(), timedelta(1), Color.RED]
     arguments = StepArguments(print, [values, {"a", "b", "c", "d"}, {"z": Order(1), 2: object()}], {"to": "ann"})
-    assert arguments.digest == "2360fb1202688760378828b7f22ee25e"
+    assert arguments.digest.short == "2360fb1202688760378828b7f22ee25e"
     assert [arguments.match(old) for old in (13518698, 13518699)] == [True, False]
 
 
@@ -98,7 +98,6 @@ def test_other_values_have_another_digest(one, other):
         ({"a": 1, "b": 2}, {"b": 2, "a": 1}),
         (NOON, NOON.astimezone(timezone(timedelta(hours=2)))),
         (Order(1, "a"), Order(1, "b")),
-        (Order(1), make_dataclass("Order", [("amount", int), ("currency", str, "EUR")])(1)),
         (pydantic.SecretStr("1234"), pydantic.SecretStr("9999")),
         ({"pin": pydantic.SecretBytes(b"1234")}, {"pin": pydantic.SecretBytes(b"9999")}),
     ],
@@ -140,15 +139,18 @@ def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_ca
     assert not arguments.match(digest(values))
 
 
-@pytest.mark.parametrize("saved", ["00" * 16, "ff" * 16])
+@pytest.mark.parametrize(
+    "saved", [Digest("00" * 16), Digest("ff" * 16, "00"), Digest("0f" * 16, "01" * 16, "00" * 16, "00" * 4)]
+)
 def test_a_value_with_a_digest_is_the_same_json(saved):
     text = with_digest("[1]", saved)
     assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
     assert "\n" not in text  # 0.2.0 would take what follows for a digest of its own
+    assert text.endswith(with_digest("", Digest(saved.short)))  # where releases up to 0.11.0 look for it
 
 
 def test_a_preview_that_ends_in_the_digest_has_the_whole_value():
-    text = with_digest("[1,2]", "0f" * 16)
+    text = with_digest("[1,2]", Digest("0f" * 16, "ab"))
     previews = [split_digest(cut(text, length))[0] for length in (3, 6, 100)]
     assert [(each, isinstance(each, Cut)) for each in previews] == [("[1,", True), ("[1,2]", False), ("[1,2]", False)]
 
@@ -171,6 +173,56 @@ def test_a_deploy_may_add_fields_that_are_empty_by_default(define):
     saved = digest(old(ids=[1]))
     orders = new(ids=[1]), new(ids=[1], tags={"gift"}), new(ids=[])
     assert [StepArguments(print, [each], {}).match(saved) for each in orders] == [True, False, False]
+
+
+def order(vat=..., **more):
+    """Return a record class with an `id`, a `vat` and more fields, given their defaults."""
+    fields = [(name, object) if each is ... else (name, object, each) for name, each in {"id": ..., "vat": vat, **more}.items()]
+    return make_dataclass("Order", fields, kw_only=True)
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "matches", "matches_short"),
+    [
+        pytest.param(order()(id=1, vat=19), order(19)(id=1), True, True, id="gained"),
+        pytest.param(order(19)(id=1, vat=20), order(20)(id=1), True, True, id="changed to the value"),
+        pytest.param(order(19)(id=1), order(20)(id=1, vat=19), True, False, id="changed from the value"),
+        pytest.param(order(19)(id=1), order()(id=1, vat=19), True, False, id="removed"),
+        pytest.param(order(19)(id=1), order(19, note="")(id=1), True, True, id="new field"),
+        pytest.param(order(19, note="")(id=1), order(19)(id=1), True, True, id="dropped field"),
+        pytest.param(order()(id=1, vat=19), order(19, note="")(id=1), True, True, id="gained, with a new field"),
+        pytest.param(order(19)(id=1), order(20, note="")(id=1, vat=19), True, False, id="changed, with a new field"),
+        pytest.param(order(19)(id=1), order(19)(id=1, vat=20), False, False, id="other value"),
+        pytest.param(order(19)(id=1, vat=20), order(19)(id=1), False, False, id="other value, the default"),
+        pytest.param(order(19)(id=1), order(20)(id=1), False, True, id="other value, through the default"),
+        pytest.param(order(19)(id=1), order(19, note="")(id=1, note="x"), False, False, id="new field with a value"),
+    ],
+)
+def test_only_the_values_of_fields_count_and_not_their_defaults(before, after, matches, matches_short):
+    """Releases up to 0.11.0 saved only the short digest, which lacks the values that were defaults."""
+    saved, arguments = digest({"orders": [before]}), StepArguments(print, [{"orders": [after]}], {})
+    assert (arguments.match(saved), arguments.match(saved.short)) == (matches, matches_short)
+
+
+def test_fields_at_their_defaults_do_not_crowd_out_the_search_for_new_empty_ones():
+    defaults = {f"option{number}": 0 for number in range(30)}
+    new = order(19, **{name: field(default_factory=list) for name in "abc"}, **defaults)
+    assert StepArguments(print, [new(id=1)], {}).match(digest(order(19, **defaults)(id=1)).short)
+
+
+def test_the_changed_arguments_are_named():
+    def pay(order, amount, *more, to): ...
+
+    saved = StepArguments(pay, [order()(id=1, vat=19), 100, "a"], {"to": "ann"}).digest
+    arguments = StepArguments(partial(pay, order(note="")(id=1, vat=19)), [900, "b"], {"to": "ann"})
+    assert arguments.changed(saved) == ["'amount'", "argument 3"]
+    assert StepArguments(pay, [order(20)(id=1, vat=19), 100, "a"], {"to": "bob"}).changed(saved) == ["'to'"]
+    assert arguments.changed(saved.short) == []
+
+
+def test_a_digest_confirms_no_guess_of_one_argument_without_the_others():
+    hint = digest("unknown key", 1234).hints[2:]
+    assert sum(digest("guess", pin).hints[2:] == hint for pin in range(2_000)) > 3
 
 
 def test_a_list_of_models_costs_about_as_many_calls_as_one_of_dicts():

@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import asynccontextmanager, closing, contextmanager, nullcontext, suppress
 from contextvars import ContextVar
 from datetime import UTC, datetime, timedelta
+from types import SimpleNamespace
 
 import asyncpg
 import psycopg
@@ -135,7 +136,33 @@ def test_a_rehearsal_reports_a_step_that_would_be_refused(apart):
     apart.app.drain()
     apart.app.wrap_jobs(nullcontext)
     [rehearsed] = rehearse(apart.app)
-    assert (rehearsed.verdict, "cannot begin in a context of wrap_jobs" in rehearsed.reason) == ("warns", True)
+    assert (rehearsed.verdict, "cannot begin in a context of wrap_jobs" in rehearsed.reason) == ("unjudged", True)
+
+
+@pytest.mark.parametrize(
+    ("opens_at", "rolls_back", "verdict", "status"),
+    [("start", True, "unjudged", "failed"), ("wait", True, "unjudged", "failed"), ("start", False, "ok", "succeeded")],
+)
+def test_a_rehearsal_does_not_pass_a_job_whose_open_resource_will_fail_it(memory, opens_at, rolls_back, verdict, status):
+    scratch, opens = memory.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back), []
+
+    @memory.task
+    def order() -> None:
+        if "start" in opens:
+            scratch.get()
+        current_job().step("reserve", int)
+        if "wait" in opens:
+            scratch.get()
+        current_job().receive("paid")
+        current_job().step("ship", int)
+
+    job = order.enqueue()
+    memory.drain()
+    opens.append(opens_at)
+    assert [each.verdict for each in rehearse(memory)] == [verdict]
+    job.signal("paid")
+    memory.drain()
+    assert job.refresh().status == status
 
 
 def test_a_commit_that_fails_at_a_wait_fails_the_attempt(apart):
@@ -255,7 +282,7 @@ def test_a_rehearsal_commits_nothing(apart):
 
     order.enqueue()
     apart.app.drain()
-    assert [each.verdict for each in rehearse(apart.app)] == ["ok"]
+    assert [each.verdict for each in rehearse(apart.app)] == ["unjudged"]  # a step might follow the wait
     assert (len(apart.calls), apart.run(lambda: None)[1].count("outside")) == (2, 2)  # those of the two real runs
 
 
@@ -331,6 +358,23 @@ def test_a_read_in_an_explicit_sqlite_transaction_is_no_write_of_flask_sqlalchem
         db.session.connection().exec_driver_sql("begin")
 
     job = memory.task(name="read")(lambda: current_job().step("read", read)).enqueue()
+    memory.drain()
+    assert job.refresh().status == "succeeded"
+
+
+@pytest.mark.parametrize("is_foreign", ["extension", "session"])
+def test_a_step_ignores_what_is_not_flask_sqlalchemys_own(memory, is_foreign):
+    web = Flask("shop")
+    web.config["SQLALCHEMY_DATABASE_URI"] = "sqlite://"
+    db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web)
+    memory.wrap_jobs(web.app_context, rolls_back=False)
+    if is_foreign == "extension":
+        web.extensions["sqlalchemy"] = SimpleNamespace()
+    else:  # as test fixtures do
+        db.session = sessionmaker()()
+        web.teardown_appcontext_funcs.clear()
+
+    job = memory.task(name="count")(lambda: current_job().step("count", int)).enqueue()
     memory.drain()
     assert job.refresh().status == "succeeded"
 

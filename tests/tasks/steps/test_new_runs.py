@@ -9,7 +9,7 @@ import httpx
 import pytest
 
 from rota import Rota, current_job
-from rota.testing import fresh_store
+from rota.testing import fake_job, fresh_store
 from support.workers import eventually
 
 
@@ -98,6 +98,8 @@ def test_a_key_that_is_made_outside_steps_fails_the_job_before_a_second_charge(m
         (lambda job: job.sleep("nap", 60), "the wait 'nap' was called inside the step 'pay'"),
         (lambda job: job.using(max_attempts=2).step("mail", int), "each would repeat the step 'pay'"),
         (lambda job: job.using(max_attempts=1, timeout=60).step("mail", int), None),
+        (lambda job: job.using(timeout=60).step("mail", int), None),
+        (lambda job: job.using(retry=None, timeout=60).step("mail", int), None),
         (lambda job: job.step("mail", int), None),
     ],
 )
@@ -106,7 +108,23 @@ def test_a_step_contains_nothing_that_would_repeat_it(memory, inner, refusal):
     assert refusal in job.reason if refusal else job.status == "succeeded"
 
 
-@pytest.mark.parametrize(("options", "status"), [({"max_attempts": 2}, "failed"), ({"timeout": 60}, "succeeded")])
+def test_an_inner_step_with_only_a_timeout_has_one_attempt(memory):
+    calls = []
+
+    def pay() -> None:
+        calls.append("pay")
+        current_job().using(timeout=60).step("mail", lambda: calls.append("mail") or 1 / 0)
+
+    job = finish(memory.task(name="order", retry="0s")(lambda: current_job().step("pay", pay)))
+    assert (job.status, calls) == ("failed", ["pay", "mail"])
+    with fake_job(), pytest.raises(ZeroDivisionError):
+        current_job().step("pay", pay)
+    assert calls == ["pay", "mail"] * 2
+
+
+@pytest.mark.parametrize(
+    ("options", "status"), [({"max_attempts": 2}, "failed"), ({"timeout": 60}, "succeeded"), ({"retry": None}, "succeeded")]
+)
 def test_a_task_that_runs_at_most_once_has_no_retries_of_steps(memory, options, status):
     calls = []
     task = memory.task(name="pay", at_most_once=True)(lambda: current_job().using(**options).step("charge", calls.append, 1))

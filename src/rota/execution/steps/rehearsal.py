@@ -13,7 +13,8 @@ If the new code calls another step before `pack`, the rehearsal ends there, and 
 - `hold_new_step` replaces the call of a step's function.
 - `check_wait` replaces the polling of a wait, such as a sleep, a signal or a gather.
 
-Afterwards `execution/rehearsal.py` makes a verdict from the way the run ended, and from `is_complete` and `retried`.
+Afterwards `execution/rehearsal.py` makes a verdict from the way the run ended, and from `is_complete`, `retried` and
+`refusal`.
 """
 
 from __future__ import annotations
@@ -27,6 +28,7 @@ from rota.execution.steps.errors import Errors
 from rota.execution.steps.gathers import GatherFailed
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
+from rota.execution.steps.rollbacks import rollback_refusal
 from rota.execution.steps.run import Call, Run, end_of_rehearsal
 from rota.execution.steps.unread import Unread
 from rota.execution.steps.waits import SignalTimeout
@@ -55,6 +57,8 @@ class Rehearsal:
         """Whether the run has reached all the saved steps, or has reported those that it skipped."""
         self.retried: str | None = None
         """A step that a real run would call again before it reaches the remaining saved ones."""
+        self.refusal: str | None = None
+        """Why the job would fail at its next step. Only a real run can tell whether one follows."""
         self.unread = Unread()
         """The types that the task has asked of its signals and messages."""
         self._checking: set[Call] = set()
@@ -161,12 +165,25 @@ class Rehearsal:
                     yield call
                 finally:
                     self._checking.discard(call)
+                    self.refusal = self.refusal or self._next_refusal(call)
             except Exception:
                 has_saved_error = call.has_arrived and self._errors.stored(call) is not None
                 if has_saved_error:
                     self._suspend_if_complete()
                 raise
             self._suspend_if_complete()
+
+    def _next_refusal(self, call: Call) -> str | None:
+        """A per-job resource or a context of `wrap_jobs` stays open until the run ends, so it affects every later step."""
+        if not call.waits:
+            return rollback_refusal(self._run, call.step)
+        for resource in self._run.innermost_scope().open_resources():
+            if resource.rolls_back:
+                return (
+                    f"the per-job resource {resource.name} is open at the wait {call.step!r}: get the resource only inside "
+                    "steps or after the last wait. If closing it undoes nothing, declare it with rolls_back=False"
+                )
+        return None
 
     def _suspend_if_complete(self) -> None:
         with self._run.lock:

@@ -158,6 +158,20 @@ def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]], now: M
     return Match([before[key] for key in after], True) if before.keys() == after.keys() and ignored else None
 
 
+def changed_values(saved: Iterable[str], calls: Sequence[Sequence[str]]) -> list[int]:
+    """Return the positions in a call at which the calls have other values than those of the `saved` keys, in any order.
+
+    It returns none if the number of calls or of their values differs.
+
+    >>> changed_values(call_keys([['"bo"', "1"], ['"cy"', "2"]]), [['"cy"', "2"], ['"bo"', "9"]])
+    [1]
+    """
+    old, new = list(map(_split, saved)), list(map(_split, call_keys(calls)))
+    if len(old) != len(new) or len(widths := set(map(len, old + new))) != 1:
+        return []
+    return [at for at in range(widths.pop()) if sorted(call[at] for call in old) != sorted(call[at] for call in new)]
+
+
 def _positions(digests: Iterable[str]) -> dict[str, int]:
     seen: Counter[str] = Counter()
     positions = {}

@@ -11,6 +11,7 @@ from typing import NamedTuple
 import msgspec
 from msgspec import Struct
 
+from rota.codec.steps.arguments import Digest
 from rota.codec.steps.errors import TYPES, SavedError
 from rota.model import State
 from rota.rules.steps.names import ERROR, SEEN, SIGNAL, number_in, split_name, stored_name, timeouts_before
@@ -27,8 +28,10 @@ class FailedTry(SavedError, frozen=True, omit_defaults=True):
 
     outcomes: dict[int, tuple[State, str | None]] = msgspec.field(default_factory=dict)
     """For a gather, how its jobs that had not succeeded had ended when it raised, and why, by their numbers."""
-    arguments: str | None = None
+    called_with: Digest | None = None
     """The digest of the arguments that the step's function was called with."""
+    arguments: str | None = None
+    """`Digest.short`, which releases up to 0.11.0 save and read in place of `called_with`."""
     digest: int | None = None
     """What Rota 0.2.0 saves in place of `arguments`."""
 

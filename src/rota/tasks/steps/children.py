@@ -58,6 +58,11 @@ class Children:
         calls = _listed(calls)
         return _values(calls, self.new_jobs(calls))
 
+    def parameters(self, call: Sequence[Any]) -> list[str]:
+        """Return the name of the argument that each of a call's `values` belongs to."""
+        [job] = self.new_jobs([call])
+        return [name for name, _value in _named_values(job)]
+
     def fields(self, jobs: Iterable[NewJob]) -> list[str]:
         """Return the names of the arguments and of the fields in them, unless they are too many to be those of types."""
         names = {name for job in jobs for name in _names(msgspec.json.decode(job.args))}
@@ -182,10 +187,17 @@ def _listed(calls: Iterable[Sequence[Any]]) -> Iterable[Sequence[Any]]:
 def _values(calls: Iterable[Sequence[Any]], jobs: Iterable[NewJob]) -> list[list[str]]:
     found = []
     for job, call in zip(list(jobs), calls, strict=True):
-        arguments = msgspec.json.decode(job.args)
-        values = [field for value in (*arguments.pop("*", ()), *arguments.values()) for field in _fields(value)]
+        values = [value for _name, value in _named_values(job)]
         found.append([_encode(value).decode() for value in (map(_sorted, values) if _has_set(call) else values)])
     return found
+
+
+def _named_values(job: NewJob) -> list[tuple[str, object]]:
+    """Return the parts of a job's arguments, each with what a message calls its argument."""
+    arguments = msgspec.json.decode(job.args)
+    named = [(f"argument {number}", value) for number, value in enumerate(arguments.pop("*", ()), 1)]
+    named += ((repr(name), value) for name, value in arguments.items())
+    return [(name, field) for name, value in named for field in _fields(value)]
 
 
 def _fields(value: object) -> list[object]:
