@@ -11,7 +11,7 @@ from types import ModuleType
 
 import pytest
 
-from rota import Rota
+from rota import Rota, current_job
 from rota._utils.progress_bar import ProgressBar
 from rota._utils.threads import run_to_end, without_asyncio
 from rota.codec.cells.objects import is_missing
@@ -23,7 +23,7 @@ from rota.worker import Worker
 
 LIBRARIES = (
     *("sentry_sdk", "numpy", "pandas", "gevent.monkey", "trio", "flask", "IPython", "ipykernel.kernelapp"),
-    *("sqlalchemy.orm", "sqlalchemy.ext.asyncio"),
+    *("sqlalchemy.orm", "sqlalchemy.ext.asyncio", "flask_sqlalchemy"),
 )
 
 
@@ -41,7 +41,7 @@ def test_jobs_run() -> None:
 
         @app.task(name="timed", timeout=600, retry=False)
         def timed(id: Id, untyped: object) -> int:
-            return id
+            return current_job().step("read", int, id)
 
         @app.task(name="coroutine", retry=False)
         async def coroutine() -> None:

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-import sys
 from typing import TYPE_CHECKING, Any
 
+from rota._utils.modules import imported_module
 from rota._utils.threads import run_to_end
 from rota.execution.steps.run import Run
 from rota.stores.transactions.adapter import Activity
@@ -35,7 +35,7 @@ def rollback_refusal(run: Run, step: str) -> str | None:
 
 def check_flask_session(run: Run, step: str, *, has_run: bool) -> None:
     """Fail the job if Flask-SQLAlchemy's session, which the application context discards, has writes around a step."""
-    if "flask_sqlalchemy" not in sys.modules or not _flask_session_has_writes():
+    if not _flask_session_has_writes():
         return
     if has_run:
         run.abandon(
@@ -45,12 +45,16 @@ def check_flask_session(run: Run, step: str, *, has_run: bool) -> None:
 
 
 def _flask_session_has_writes() -> bool:
+    if (library := imported_module("flask_sqlalchemy", "SQLAlchemy")) is None:
+        return False
     from flask import current_app, has_app_context
+    from sqlalchemy.orm import scoped_session
 
     from rota.stores.transactions.sqlalchemy import connections_of
 
     db = current_app.extensions.get("sqlalchemy") if has_app_context() else None
-    if db is None or not db.session.registry.has():
+    # Other libraries register under the same name, and tests replace the session.
+    if not (isinstance(db, library.SQLAlchemy) and isinstance(db.session, scoped_session) and db.session.registry.has()):
         return False
     session = db.session()
     if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
