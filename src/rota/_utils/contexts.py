@@ -21,6 +21,7 @@ _CALLER_STATE = frozenset({
 _DECIMAL = ("decimal", "Context")
 _COPIED = frozenset({_DECIMAL, ("sentry_sdk.scope", "Scope")})
 _FLASK_APP = "flask.app_ctx"
+_MISSING = object()
 
 
 def inherited(without: Container[ContextVar[Any]] = ()) -> Context:
@@ -47,6 +48,13 @@ def copy_without(variables: Container[ContextVar[Any]]) -> Context:
         if variable not in variables:
             context.run(variable.set, value)
     return context
+
+
+def adopt(context: Context) -> None:
+    """Set the variables of another context in the current one."""
+    for variable, value in context.items():
+        if variable.get(_MISSING) is not value:
+            variable.set(value)
 
 
 def find_mutable() -> tuple[ContextVar[Any], ...]:
