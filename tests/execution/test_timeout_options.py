@@ -18,13 +18,13 @@ from support.workers import working
 
 
 @pytest.mark.slow
-def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed():
+def test_an_isolated_task_may_catch_its_soft_timeout_until_it_is_killed(caplog):
     with app, working(app, concurrency=1):
         caught, raised = sleep.enqueue("return"), sleep.enqueue("raise")
         assert caught.wait(60).result() == "cleaned up"
         assert "soft timeout after 0.05 s" in raised.wait(60).reason
-        careless = sleep_carelessly.enqueue()
-        assert "caught SoftTimeout" in careless.wait(60).reason
+        assert sleep_carelessly.enqueue().wait(60).status == "succeeded"
+        assert "caught SoftTimeout" in caplog.text
         hung = sleep.using(timeout=0.3).enqueue("hang")
         assert "timed out after 0.3 s" in hung.wait(60).reason
 
