@@ -6,6 +6,7 @@ import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import copy_context
+from functools import partial
 from typing import Any
 from weakref import WeakSet
 
@@ -16,12 +17,12 @@ from rota.codec.failures import task_traceback
 from rota.codec.remote_errors import RemoteError, rebuild_error
 from rota.errors import ConfigError, DriverMissing
 from rota.execution.attempt import Attempt
+from rota.execution.secrets import Secrets, secrets_of
 from rota.model.control import Snooze, Suspend, find_job_control
-from rota.tasks.current_job import CurrentJob, attempt_of
+from rota.tasks.current_job import CurrentJob, attempt_of, running_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt
-from rota.tasks.redaction.texts import masked, secrets_in
-from rota.tasks.redaction.values import REDACTED, Redactor
+from rota.tasks.redaction.values import REDACTED, Redactor, has_mail
 
 try:
     import sentry_sdk
@@ -61,7 +62,7 @@ def instrument(app: Rota) -> None:
         log.warning("the app already reports to Sentry, so this call of instrument has no effect: call it once")
         return
     _instrumented.add(app)
-    hooks = _Hooks(app)
+    hooks = _Hooks()
     app.on_enqueue(_propagate)
     app.around(hooks.process)
     app.on_failure(hooks.failed)
@@ -75,9 +76,6 @@ def _propagate(call: EnqueueCall) -> None:
 
 
 class _Hooks:
-    def __init__(self, app: Rota) -> None:
-        self._app = app
-
     def process(self, job: CurrentJob) -> Iterator[None]:
         attributes: dict[str, Any] = {
             "sentry.op": "queue.process",
@@ -126,14 +124,7 @@ class _Hooks:
                 sentry_sdk.continue_trace({header: metadata[name] for name, header in _HEADERS.items() if name in metadata})
             sentry_sdk.get_current_scope().set_transaction_name(job.task, source="task")
             scope.set_context("rota", {"id": job.id, "task": job.task, "queue": job.queue, "attempt": job.attempt})
-            claims = [each._claimed for each in job.batch]
-
-            def redact(event: Any, _hint: object) -> Any:
-                redactor = Redactor(self._app.tasks)
-                secrets = secrets_in((each.args, redactor.arguments(each)) for each in claims)
-                return event | {name: _without(secrets, redactor, event[name]) for name in _FREE_TEXT if name in event}
-
-            sentry_sdk.get_current_scope().add_event_processor(redact)
+            sentry_sdk.get_current_scope().add_event_processor(partial(_without_secrets, job))
             yield
 
 
@@ -147,10 +138,19 @@ def _unraised(failure: FailedAttempt) -> RemoteError:
     return RemoteError("rota", failure.type, failure.message, ())
 
 
-def _without(secrets: set[str], redactor: Redactor, value: Any) -> Any:
+def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
+    if any(has_mail(each._claimed.args) for each in job.batch):  # its text is in many variables, in many encodings
+        for stack in (each for part in ("exception", "threads") for each in event.get(part, {}).get("values", ())):
+            for frame in (stack.get("stacktrace") or {}).get("frames", ()):
+                frame.pop("vars", None)
+    secrets, redactor = secrets_of(job), Redactor()
+    return event | {name: _without(secrets, redactor, event[name]) for name in _FREE_TEXT if name in event}
+
+
+def _without(secrets: Secrets, redactor: Redactor, value: Any) -> Any:
     match value:
         case str():
-            return masked([value], secrets)[0]
+            return secrets.shown(value)
         case list() | tuple():
             return [_without(secrets, redactor, each) for each in value]
         case dict():
@@ -161,7 +161,7 @@ def _without(secrets: set[str], redactor: Redactor, value: Any) -> Any:
         case int() | float() | None:
             return value
         case _:  # Sentry will send its `repr`
-            shown = masked([text := safe_repr(value)], secrets)[0]
+            shown = secrets.shown(text := safe_repr(value))
             return value if shown == text else shown
 
 
@@ -171,3 +171,11 @@ def _without_logged_failure(event: Any, hint: Any) -> Any:
     logged = getattr(hint.get("log_record"), "rota", None)
     is_reported = isinstance(logged, Event) and logged.kind is EventKind.FAILED
     return None if is_reported and any(logged.task in app.tasks for app in list(_instrumented)) else event  # type: ignore[union-attr]
+
+
+@add_global_event_processor
+def _masked_in_hooks(event: Any, hint: Any) -> Any:
+    """Mask the events of hooks that run after an attempt, and so outside its scope."""
+    job = running_job()
+    is_instrumented = job is not None and any(job.task in app.tasks for app in list(_instrumented))
+    return _without_secrets(job, event, hint) if job is not None and is_instrumented else event

@@ -22,11 +22,12 @@ from rota.codec import failure_of
 from rota.errors import ConfigError, DriverMissing
 from rota.execution.attempt import TIMED_OUT, Attempt
 from rota.execution.outcomes import classify_error, timed_out
+from rota.execution.secrets import secrets_of
 from rota.model import Failure
 from rota.model.control import Snooze, Suspend
 from rota.rules.options import check_flag
 from rota.rules.outcomes import Raised
-from rota.tasks.current_job import CurrentJob, attempt_of
+from rota.tasks.current_job import CurrentJob, attempt_of, running_job
 from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt, When
 
 try:
@@ -125,7 +126,7 @@ class _Tracing:
             try:
                 yield
             except Exception as error:
-                self._record(span, "send", failure_of(error))
+                self._record(span, "send", failure_of(error), running_job())
                 raise
             if call.many:
                 span.set_attribute("messaging.batch.message_count", len(call.jobs))
@@ -145,10 +146,10 @@ class _Tracing:
                 except BaseException as error:
                     end = classify_error(attempt, error)
                     if isinstance(end, Raised) and not isinstance(end.error, Snooze | Suspend):
-                        self._record(span, "process", end.failure)
+                        self._record(span, "process", end.failure, job)
                     raise
                 if attempt.stop == TIMED_OUT and attempt.ended is not None:  # the worker has stopped waiting for it
-                    self._record(span, "process", timed_out(attempt).failure)
+                    self._record(span, "process", timed_out(attempt).failure, job)
         finally:
             if attempt.task.isolated:
                 self._flush()
@@ -164,7 +165,7 @@ class _Tracing:
             start -= monotonic_ns() - attempt.started
             end = start + attempt.took * 1000
         span, _ = self._start_attempt(job, start)
-        self._record(span, "process", Failure(failure.type, failure.message, failure.trace), end)
+        self._record(span, "process", Failure(failure.type, failure.message, failure.trace), job, end)
         span.end(end)
 
     def _start_attempt(self, job: CurrentJob, start: int | None = None) -> tuple[Span, Context]:
@@ -201,8 +202,9 @@ class _Tracing:
             **({} if self._app.eager else _server(self._app.url)),
         }
 
-    def _record(self, span: Span, operation: str, failure: Failure, at: int | None = None) -> None:
-        """Mark the span as failed, and record the exception."""
+    def _record(self, span: Span, operation: str, failure: Failure, job: CurrentJob | None, at: int | None = None) -> None:
+        """Mark the span as failed, and record the exception without the secrets of the running job."""
+        failure = secrets_of(job).failure(failure, for_store=False)
         span.set_attribute("error.type", failure.type)
         span.set_status(StatusCode.ERROR, failure.message)
         details = {"exception.type": failure.type, "exception.message": failure.message, "exception.stacktrace": failure.trace}

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from contextvars import Context, copy_context
-from typing import TYPE_CHECKING, Protocol
+from typing import Protocol
 
 from msgspec import Struct
 from msgspec.structs import replace
@@ -11,18 +11,11 @@ from msgspec.structs import replace
 from rota._utils.clock import Micros
 from rota._utils.contexts import detached
 from rota._utils.exceptions import clear_frames
-from rota._utils.lazy_modules import LazyModule
 from rota.codec.remote_errors import RemoteError, rebuild_error
+from rota.execution.secrets import Secrets
 from rota.model import Again, Claimed, Failed, Failure, Outcome
 from rota.rules.outcomes import Raised
-from rota.tasks.events import Event, log_event, log_failed_attempt, logged_job
-
-if TYPE_CHECKING:
-    from rota.tasks.redaction import jobs as redaction
-    from rota.tasks.redaction import values
-else:
-    redaction = LazyModule("rota.tasks.redaction.jobs")
-    values = LazyModule("rota.tasks.redaction.values")
+from rota.tasks.events import Event, is_logged, log_event, log_failed_attempt, logged_job
 
 
 class AttemptError(Struct, frozen=True):
@@ -41,13 +34,12 @@ class AttemptError(Struct, frozen=True):
             return None
         return self.raised.error
 
-    def log(self, event: Event, failure: Failure) -> None:
+    def log(self, event: Event, failure: Failure, secrets: Secrets) -> None:
         if self.is_shared:
             log_event([event])
-        elif self.remote is not None:
-            log_failed_attempt(event, failure, rebuild_error(self.remote))
-        else:
-            log_failed_attempt(event, failure, self.exception_for(failure))
+            return
+        error = self.exception_for(failure) if self.remote is None else rebuild_error(self.remote)
+        log_failed_attempt(event, secrets.failure(failure, for_store=False), error, secrets.error)
 
     def freed(self) -> AttemptError:
         """Free the variables of the task that raised, and return what is left."""
@@ -76,7 +68,7 @@ class ReportedAttempt(Protocol):
     context: Context | None
 
     @property
-    def task(self) -> values.DeclaredTask | None: ...
+    def secrets(self) -> Secrets: ...
 
 
 def raised_by(attempt: ReportedAttempt) -> Raised | None:
@@ -107,23 +99,20 @@ def keep_context(attempt: ReportedAttempt) -> None:
 
 def log_outcome(attempt: ReportedAttempt, event: Event, outcome: Outcome) -> None:
     """Log the event of a recorded outcome, without the job's secrets, and with the exception if the attempt failed."""
+    if not is_logged(event):
+        return
+    if event.reason is not None:
+        event = replace(event, reason=attempt.secrets.shown(event.reason))
     token = logged_job.set(attempt.job)
     try:
         if isinstance(outcome, Failed | Again):
             context = copy_context() if attempt.context is None else attempt.context.copy()
             context.run(logged_job.set, attempt.job)
-            error = attempt.error or NO_ERROR
-            secrets = _secrets_of(attempt)
-            context.run(error.log, replace(event, reason=secrets.text(event.reason)), secrets.failure(outcome.failure))
+            context.run((attempt.error or NO_ERROR).log, event, outcome.failure, attempt.secrets)
         else:
-            log_event([event if event.reason is None else replace(event, reason=_secrets_of(attempt).text(event.reason))])
+            log_event([event])
     finally:
         logged_job.reset(token)
-
-
-def _secrets_of(attempt: ReportedAttempt) -> redaction.JobSecrets:
-    tasks = {} if attempt.task is None else {attempt.job.task: attempt.task}
-    return redaction.JobSecrets(values.Redactor(tasks), attempt.job)
 
 
 def free_error(attempt: ReportedAttempt) -> None:

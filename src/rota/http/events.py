@@ -46,7 +46,7 @@ class Cursor:
         for name, item in update.items:
             self.after[name] = item.n
             value = context.redactor.payload(json.dumps(item.value))
-            step = secrets.name(item.step)
+            step = secrets.text(item.step)
             yield event("item", self, {"stream": name, "n": item.n, "value": value, "step": step, "try_id": item.try_id})
         if update.more:
             return

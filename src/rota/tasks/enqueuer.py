@@ -34,6 +34,7 @@ class TaskApp(Protocol):
     eager: bool
     _including_modules: list[str]
     _task_defaults: Any
+    tasks: dict[str, Any]
 
     def now(self) -> Micros | None: ...
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from contextvars import ContextVar
 from enum import StrEnum
 from typing import Any, assert_never
@@ -105,10 +105,17 @@ logged_job: ContextVar[Claimed | None] = ContextVar("rota_logged_job", default=N
 def log_event(events: Iterable[Event]) -> None:
     """Log each event: routine outcomes at INFO, and those that may need attention at WARNING or ERROR."""
     for event in events:
-        # A release with a delay may need attention: the task's code is missing, or no thread could be started.
-        level = logging.WARNING if event.kind is EventKind.RELEASED and event.wait else _LEVELS[event.kind]
-        if log.isEnabledFor(level):
+        if log.isEnabledFor(level := _level(event)):
             log.handle(_record(level, event))
+
+
+def is_logged(event: Event) -> bool:
+    return log.isEnabledFor(_level(event))
+
+
+def _level(event: Event) -> int:
+    # A release with a delay may need attention: the task's code is missing, or no thread could be started.
+    return logging.WARNING if event.kind is EventKind.RELEASED and event.wait else _LEVELS[event.kind]
 
 
 def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord:
@@ -118,20 +125,19 @@ def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord
     return record
 
 
-def log_failed_attempt(event: Event, failure: Failure, error: BaseException | None) -> None:
-    """Log the event of a failed attempt, with its exception as `exc_info` and its stored traceback as `exc_text`.
+def log_failed_attempt(
+    event: Event, failure: Failure, error: BaseException | None, masked: Callable[[BaseException], BaseException]
+) -> None:
+    """Log the event of a failed attempt, with its `masked` exception as `exc_info` and its stored traceback as `exc_text`.
 
     Formatters print `exc_text` if it is set. That text is bounded in size, and does not run the exception's own code again.
     """
-    level = _LEVELS[event.kind]
-    if not log.isEnabledFor(level):
-        return
     requested = event.kind is EventKind.AGAIN and failure.type == "rota.signals.Retry"
     shown = bool(failure.trace) and not requested
     exc_info = None
     if shown and error is not None:
-        exc_info = (type(error), error, task_traceback(error))
-    record = _record(level, event, exc_info)
+        exc_info = (type(error), masked(error), task_traceback(error))
+    record = _record(_level(event), event, exc_info)
     record.error_type = failure.type
     record.exc_text = failure.trace if shown else None
     with reporting():  # a handler may inspect the exception

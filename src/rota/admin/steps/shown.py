@@ -16,7 +16,6 @@ from rota.rules.steps.restarts import forgotten, unknown_step
 from rota.stores.base import Store
 from rota.stores.previews import previews
 from rota.tasks.redaction.jobs import JobSecrets
-from rota.tasks.redaction.texts import SHORT
 from rota.tasks.redaction.values import REDACTED
 from rota.tasks.steps.saved import SavedStep, names_of
 
@@ -38,7 +37,7 @@ class ShownSteps:
 
     def name(self, name: str) -> str:
         """Return the name of a step, signal or message without its secrets."""
-        if (shown := self.secrets.name(name)) == name:
+        if (shown := self.secrets.text(name)) == name:
             return name
         number = self._numbers.get(self._secrets_in(name), 1)
         return shown if number == 1 else shown.replace(REDACTED, f"{_PLACEHOLDER} {number}]")
@@ -104,8 +103,7 @@ class ShownSteps:
         return {secrets: number for number, secrets in enumerate(found, 1)}
 
     def _secrets_in(self, name: str) -> tuple[str, ...]:
-        found = sorted((name.find(each), each) for each in self.secrets.spellings if len(each) >= SHORT and each in name)
-        return tuple(each for _, each in found)
+        return tuple(name[start:end] for start, end in self.secrets.mask.spans(name))
 
 
 def _json(name: str) -> str:

@@ -96,6 +96,8 @@ class SavedError(Struct, frozen=True, omit_defaults=True):
     """The public methods and class attributes, each with the position in `classes` of the class that defines it."""
     partial: bool = False
     """Whether `args` and `attributes` are incomplete."""
+    secrets: list[str] = []
+    """The secrets that it quotes. A replay raises it whole, so they are masked only where it is shown."""
 
     @property
     def summary(self) -> str:

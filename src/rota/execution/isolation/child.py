@@ -486,6 +486,8 @@ def mirror(attempt: Attempt, kind: str, value: Any) -> None:
             note_stack(attempt, value)
         case "line" if attempt.log is not None:
             attempt.log.append(*value)
+        case "value":
+            attempt.note_value(value)
         case "warning":
             attempt.warn(*value)
         case "completion":

@@ -38,6 +38,7 @@ from rota.execution.limits.rates import NO_UNITS, Reservation, Units
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder, LogSettings
 from rota.execution.perform import perform
+from rota.execution.secrets import Seen
 from rota.execution.stacks import stack_of
 from rota.model import Claimed, Link, Succeeded
 from rota.model.control import Halt, JobControl
@@ -187,6 +188,13 @@ class _ForwardingAttempt(Attempt):
     def note_completion(self, results: Mapping[str, str | None]) -> None:
         super().note_completion(results)
         self._send("completion", self.job.id, results)
+
+    def note_value(self, value: Claimed | Seen) -> None:
+        """The worker masks the log, the progress and the errors that it gets from this process."""
+        if self.secrets.may_be_in(value):
+            super().note_value(value)
+            if os.getpid() == self._pid:  # a process that the task forked must not use the pipe
+                self._send("value", self.job.id, value)
 
     def warn(self, message: str, trace: str = "") -> None:
         self._send("warning", self.job.id, (message, trace))

@@ -3,26 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import TYPE_CHECKING, Any, Protocol
+from typing import Any, Protocol
 
 from msgspec.structs import replace
 
-from rota._utils.lazy_modules import LazyModule
-from rota.codec.pending import readable_payload
 from rota.execution.logs.capture import AttemptLog
+from rota.execution.secrets import Secrets, Seen
 from rota.model import Claimed, Failed, Outcome, Snoozed, State, Succeeded
 from rota.model.calls import CallRecord
 from rota.model.logs import LogRow
 from rota.rules.logs import Entry, encode_entries, keeps_log, last_entries, record_entry
 from rota.rules.outcomes import is_retained
 from rota.tasks.task import Task
-
-if TYPE_CHECKING:
-    from rota.tasks.redaction import texts as log_redaction
-    from rota.tasks.redaction import values as redaction
-else:
-    redaction = LazyModule("rota.tasks.redaction.values")
-    log_redaction = LazyModule("rota.tasks.redaction.texts")
 
 _COPY_BYTES = 2_000_000
 """How much of a call's log is copied to its items, all together."""
@@ -38,6 +30,9 @@ class Item(Protocol):
     log: AttemptLog | None
     progress: str | None
 
+    @property
+    def secrets(self) -> Secrets: ...
+
 
 Rows = list[tuple[Item, LogRow]]
 
@@ -49,7 +44,6 @@ class CallLog:
         self._others = list(others)
         self._record = CallRecord(first.job.id, first.job.claim, 1 + len(others))
         self._ids = tuple(sorted(each.job.id for each in (first, *others)))
-        self._secrets: set[str] | None = None
         self.size = self._record.size
         self.progress: str | None = None
         """The last progress that was stored."""
@@ -62,7 +56,7 @@ class CallLog:
         return [self.running(first, []), *(_row(each, reference) for each in self._others)]
 
     def running(self, first: Item, entries: list[Entry]) -> tuple[Item, LogRow]:
-        return _row(first, _data(replace(self._record, items=self._ids), self._masked(first, entries)))
+        return _row(first, _data(replace(self._record, items=self._ids), first.secrets.entries(entries)))
 
     def at_end(self, first: Item, outcome: Outcome, kept: frozenset[State]) -> Rows:
         """Return the rows that change. An item that did not succeed gets a copy, because its leader may be pruned first."""
@@ -75,9 +69,11 @@ class CallLog:
         entries: list[Entry] = []
         if log is not None and any(keeps_log(log.mode, own) for _, own in ended):
             log.flush()
-            results = [own.result for _, own in ended if isinstance(own, Succeeded) and own.result]
-            entries = self._masked(first, log.entries(), results)
-        whole, rows = replace(self._record, items=self._ids, progress=progress), []
+            for _, own in ended:
+                if isinstance(own, Succeeded) and own.result:
+                    first.secrets.add(Seen(own.result, task=first.job.task))
+            entries = first.secrets.entries(log.entries())
+        whole, rows = replace(self._record, items=self._ids, progress=progress and first.secrets.progress(progress)), []
         holder = next((item for item, own in copies if isinstance(own, Failed)), copies[0][0] if copies else first)
         if leads and holder is not first:
             rows.append(_row(first, _data(whole, entries if log is not None and keeps_log(log.mode, outcome) else [])))
@@ -87,22 +83,6 @@ class CallLog:
         rows.append(_row(holder, _data(whole, entries)))
         copy = _data(replace(whole, items=self._ids[:_COPIED_IDS]), last_entries(entries, _COPY_BYTES // max(1, len(copies))))
         return rows + [_row(item, copy) for item, _ in copies if item is not holder and item is not first]
-
-    def _masked(self, first: Item, entries: list[Entry], results: Sequence[str] = ()) -> list[Entry]:
-        """Hide the secrets of all items now: a reader cannot know those of an item that has been deleted or edited."""
-        if not entries:
-            return entries
-        redactor = redaction.Redactor({first.task.name: first.task})
-        if self._secrets is None:
-            jobs = [each.job for each in (first, *self._others)]
-            values = [(readable_payload(job.args), redactor.arguments(job)) for job in jobs]
-            values += [(text, redactor.payload(text)) for text in {job.context for job in jobs} if text]
-            self._secrets = log_redaction.secrets_in(values)
-        texts = [entry[4] for entry in entries]
-        secrets = log_redaction.occurring(
-            self._secrets | log_redaction.secrets_in((text, redactor.payload(text)) for text in results), texts
-        )
-        return [(*entry[:4], text) for entry, text in zip(entries, log_redaction.masked(texts, secrets), strict=True)]
 
 
 def _data(record: CallRecord, entries: Sequence[Entry] = ()) -> str:

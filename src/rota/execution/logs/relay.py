@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from rota._utils.log_records import all_loggers, enable_own_loggers, extra_of, loggers_above
 from rota.execution.logs.capture import foreign_call_handlers
+from rota.execution.secrets import mask_record
 from rota.tasks.current_job import CurrentJob, enter
 
 process_setup: Callable[[], object] | None = None
@@ -93,7 +94,7 @@ class Forwarder(logging.Handler):
         logger = logging.getLogger(record.name)
         handled = [each.name for each in loggers_above(logger) if any(map(self._is_apps, each.handlers))]
         original = getattr(foreign_call_handlers(), "__globals__", None) is vars(logging)
-        return RecordData(fields, bool(logger.filters), handled, not original)
+        return RecordData(fields, any(each is not mask_record for each in logger.filters), handled, not original)
 
     def _is_apps(self, handler: logging.Handler) -> bool:
         return handler is not self and not isinstance(handler, logging.NullHandler)

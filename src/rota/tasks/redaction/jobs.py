@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 from collections import Counter
+from collections.abc import Callable
 from contextlib import suppress
 from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
@@ -16,17 +17,25 @@ from rota.model.context_facts import PARAMETERS
 from rota.model.legacy_causes import cancelled_by
 from rota.rules.search import Hidden
 from rota.stores.previews import previews, whole_call
-from rota.tasks.redaction.texts import SHORT, hidden_in, masked, occurring, spellings_of
+from rota.tasks.redaction.texts import (
+    DISTINCTIVE,
+    Mask,
+    Secret,
+    has_url_password,
+    own_secret,
+    secrets_in,
+    without_url_passwords,
+)
 from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
 
 if TYPE_CHECKING:
     from rota.stores.base import Store
 
 _Text = TypeVar("_Text", str, str | None)
-Causes = dict[str, set[str]]
+Causes = dict[str, list[Secret]]
 """By the id of a job in a cascade, the secrets of its first cause. The jobs of a listing share it, to read each job once."""
-_DISTINCTIVE = 8
-"""A shorter secret may be in other data by chance. It is hidden in texts and keys, but not in results and other values."""
+_IN_KEY = 4
+"""A shorter secret hides a key only if the task makes its keys from a secret."""
 
 
 class _Payload(NamedTuple):
@@ -124,25 +133,18 @@ class JobSecrets:
 
     def text(self, text: _Text) -> _Text:
         """Return a text such as an error message, with a placeholder wherever it has a secret."""
-        if not text or not self.spellings:
-            return text
-        return masked([text], occurring(self.spellings, [text]))[0]
+        return self.mask(text) if text and self._redactor.hides else text
 
     def key(self, key: _Text) -> _Text:
         """Return a key or a sequence's name, or `REDACTED` if it has a secret or is a long part of one."""
-        if not key:
+        if not key or not self._redactor.hides:
             return key
-        bare = key.strip('"').casefold()  # a limit's key is JSON
-        is_part = len(bare) >= _DISTINCTIVE and any(bare in each.casefold() for each in self.spellings)
+        bare, spellings = key.strip('"').casefold(), self.mask.spellings  # a limit's key is JSON
+        is_part = len(bare) >= DISTINCTIVE and any(bare in each.casefold() for each in spellings)
+        has_secret = has_url_password(key) or any(len(each) >= _IN_KEY and each in key for each in spellings)
         # A key may equal a short secret by chance, so there the task's declaration decides.
-        is_short = key in self.spellings and self._redactor.makes_keys_of_secrets(self._job.task)
-        return REDACTED if is_part or is_short or self.name(key) != key else key
-
-    def name(self, name: _Text) -> _Text:
-        """Like `text`, but without the short secrets: `session_id="1"` must not hide a part of `order-1`."""
-        if not name:
-            return name
-        return masked([name], {each for each in occurring(self.spellings, [name]) if len(each) >= SHORT})[0]
+        is_short = any(key == each.value for each in self.found) and self._redactor.makes_keys_of_secrets(self._job.task)
+        return REDACTED if is_part or has_secret or is_short else key
 
     def limit_key(self, limit: str, key: str) -> str:
         """Without the task's code, unnamed arguments are not known as secrets, so the limit's name counts too."""
@@ -150,11 +152,7 @@ class JobSecrets:
 
     def progress(self, stored: str | None) -> str | None:
         """Return a progress report as JSON, with its note redacted."""
-        with suppress(ValueError, TypeError, KeyError, RecursionError):
-            report = json.loads(stored or "null")
-            if isinstance(note := report["note"], str) and (shown := self.text(note)) != note:
-                return json.dumps(report | {"note": shown})
-        return stored
+        return stored and masked_progress(stored, self.text)
 
     def failure(self, failure: Failure) -> Failure:
         return replace(failure, message=self.text(failure.message), trace=self.text(failure.trace))
@@ -171,44 +169,50 @@ class JobSecrets:
         return self.value(self._redactor.step(name, stored or "null"))
 
     def value(self, value: Any) -> Any:
-        """Return JSON data with a placeholder wherever a string repeats a distinctive secret."""
-        return _without(self._distinctive, value) if self._distinctive else value
+        """Return JSON data with a placeholder wherever a string repeats a distinctive secret, or has a URL's password."""
+        return _without(self._distinctive, value) if self._redactor.hides else value
 
     @cached_property
-    def spellings(self) -> set[str]:
-        """How the secrets may appear in a text."""
+    def mask(self) -> Mask:
+        return Mask(self.found)
+
+    @cached_property
+    def found(self) -> list[Secret]:
+        """The secrets that a text may quote."""
         if not self._redactor.hides:
-            return set()
+            return []
         job, store = self._job, self._store
         if store is None or not isinstance(job, JobRow):
-            return spellings_of(self._hidden)
+            return self._hidden
         whole = whole_call(previews(store), job)
-        found = spellings_of(self._hidden if whole is job else JobSecrets(self._redactor, whole)._hidden)
-        return found | self._of_first_cause(store, job) if quotes_other_job(job) else found
+        found = self._hidden if whole is job else JobSecrets(self._redactor, whole)._hidden
+        return found + self._of_first_cause(store, job) if quotes_other_job(job) else found
 
-    def _of_first_cause(self, store: Store, job: JobRow) -> set[str]:
-        """Return the spellings of the job that began the cascade in which this one was cancelled, if that is still stored."""
-        found: set[str] = set()
+    def _of_first_cause(self, store: Store, job: JobRow) -> list[Secret]:
+        """Return the secrets of the job that began the cascade in which this one was cancelled, if that is still stored."""
+        found: list[Secret] = []
         passed, id = set(), cancelled_by(job)
         while id is not None and id not in self._causes and id not in passed and (rows := previews(store).get([id])):
             passed.add(id)
             if (id := cancelled_by(rows[0])) is None:
-                found = JobSecrets(self._redactor, rows[0], store).spellings
+                found = JobSecrets(self._redactor, rows[0], store).found
         found = self._causes.get(id or "", found)
         self._causes.update(dict.fromkeys(passed, found))
         return found
 
     @cached_property
-    def _hidden(self) -> set[str]:
-        found = set(self._redactor.secret_defaults(self._job.task))
+    def _hidden(self) -> list[Secret]:
+        found = list(map(own_secret, self._redactor.secret_defaults(self._job.task)))
         for each in (self._arguments, self._context, self._result):
-            if each is not None and each.text is not each.stored:
-                found.update(hidden_in(readable_payload(each.stored) if each is self._arguments else each.stored, each.shown))
+            if each is not None and (each.text is not each.stored or has_url_password(each.stored)):
+                stored = readable_payload(each.stored) if each is self._arguments else each.stored
+                found += secrets_in(self._redactor, stored, each.shown)
         return found
 
     @cached_property
     def _distinctive(self) -> list[str]:
-        return sorted((each for each in self._hidden if len(each) >= _DISTINCTIVE), key=len, reverse=True)
+        """A shorter secret may be in other data by chance."""
+        return sorted({each.value for each in self._hidden if len(each.value) >= DISTINCTIVE}, key=len, reverse=True)
 
     @cached_property
     def _arguments(self) -> _Payload:
@@ -226,9 +230,19 @@ class JobSecrets:
 
     def _json(self, payload: _Payload) -> str:
         """The payload is walked again only if its text has a secret."""
-        if not any(json.dumps(each, ensure_ascii=False)[1:-1] in payload.text for each in self._distinctive):
+        repeats_secret = any(json.dumps(each, ensure_ascii=False)[1:-1] in payload.text for each in self._distinctive)
+        if not (repeats_secret or has_url_password(payload.text)):
             return payload.text
         return masked_json(payload.text, self.value(payload.shown))
+
+
+def masked_progress(stored: str, mask: Callable[[str], str]) -> str:
+    """Return a progress report as JSON, with its note masked."""
+    with suppress(ValueError, TypeError, KeyError, RecursionError):
+        report = json.loads(stored)
+        if isinstance(note := report["note"], str) and (shown := mask(note)) != note:
+            return json.dumps(report | {"note": shown})
+    return stored
 
 
 def quotes_other_job(job: JobRow) -> bool:
@@ -248,4 +262,5 @@ def _without(secrets: list[str], value: Any) -> Any:
     if isinstance(value, str) and not isinstance(value, Hidden):
         for each in secrets:
             value = value.replace(each, REDACTED)
+        return without_url_passwords(value)
     return value

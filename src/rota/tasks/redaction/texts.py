@@ -1,104 +1,237 @@
-"""Finds the values that redaction has hidden, and hides them in texts such as log lines and error messages."""
+"""Finds the values that redaction has hidden, and masks them in texts such as log lines and error messages."""
 
 from __future__ import annotations
 
 import base64
 import json
 import re
+from bisect import bisect, insort
 from collections.abc import Iterable, Iterator
 from contextlib import suppress
-from typing import Any
-from urllib.parse import quote, quote_plus
+from os.path import commonprefix
+from typing import Any, NamedTuple
+from urllib.parse import quote, quote_plus, unquote
 
 from rota.codec.previews import OPEN, Cut, closed
 from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
-from rota.tasks.redaction.values import REDACTED
+from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
-SHORT = 4
-"""A shorter secret is hidden only as a whole word, and not in keys."""
-_MAX_SECRETS = 5_000
-"""With more spellings of secrets than this, searching for them would take too long, and the whole text is hidden."""
-_CUT = re.compile(rf"{CUT}(?:\Z| \([\d,]+ characters cut\))")
-"""Where a text was truncated before it was stored."""
+_WORD = 3
+"""A shorter secret is not searched for."""
+DISTINCTIVE = 8
+"""A shorter secret may be in a text by chance, so it is hidden only as a whole word."""
+_LONG = 16
+"""So many characters are no coincidence, even as one word or either end of a secret."""
+_FEW = 200
+"""So many secrets are searched for one by one. With more, each position of a text is looked up."""
+_CUT_SHOWN = 4
+"""The shortest beginning of a secret that is hidden when a truncated text is shown."""
+
+_ELLIPSIS = re.compile(rf"\n?({CUT}|\.\.\.)")
+_PLAIN = re.compile(r"[A-Za-z0-9_.~-]*")
+"""What no encoding changes."""
+_IN_WORD = re.compile(r"(?<=[^\W_])(?<!%[0-9A-F]{2})(?<!\\[nrt])")
+"""After a letter or a digit that is not the end of an escape."""
+_URL_PASSWORD = re.compile(
+    r"""
+    (?: ://[^\s/:@"'\[]{0,200}: (?!\d{1,5}[?#,;)>|]) (?=[^\s/"\\]{1,500}@)  # the user, if no port follows
+        (?P<user>[^\s/"\\]{1,500}) (?=@)
+    |   [?&](?:ssl)?password= (?P<query>[^\s&#"'\\]{1,500}) )
+    """,
+    re.VERBOSE,
+)
+_NO_PASSWORD = re.compile(r"\*+|\{[^{}]*\}|\[redacted\].*")
+"""A password that is hidden already, or a template's field in a line of source code."""
+
+Span = tuple[int, int]
 
 
-def secrets_in(values: Iterable[tuple[str | None, Any]]) -> set[str]:
-    """Return the spellings of what is hidden in these values, each given as JSON and in its redacted form."""
-    return spellings_of(each for text, shown in values for each in hidden_in(text, shown))
+class Secret(NamedTuple):
+    value: str
+    is_certain: bool
+    """Whether it is so surely secret that it is removed before a text is stored."""
 
 
-def hidden_in(text: str | None, shown: Any) -> list[str]:
-    """Return the strings and numbers of a JSON text that are redacted in `shown`."""
+def own_secret(value: str) -> Secret:
+    """Return a value that has a secret name of its own."""
+    return Secret(value, len(value) >= DISTINCTIVE)
+
+
+def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
+    """Return the strings and numbers of a JSON text that are redacted in `shown`, and the long passwords of its URLs."""
+    passwords = (unquote(text[start:end]) for start, end in _url_passwords(text))
+    found = [Secret(each, True) for each in passwords if len(each) >= _LONG]
     with suppress(ValueError, RecursionError):
-        return list(_hidden(json.loads(closed(text) if isinstance(text, Cut) else text or "null"), shown))
-    return []
+        found += _hidden(redactor, json.loads(closed(text) if isinstance(text, Cut) else text), shown, is_inside=False)
+    return found
 
 
-def spellings_of(secrets: Iterable[str]) -> set[str]:
-    return {form for secret in secrets for form in _spellings(secret)}
+def has_url_password(text: str) -> bool:
+    return bool(_url_passwords(text))
 
 
-def occurring(secrets: set[str], texts: list[str]) -> set[str]:
-    """Return the secrets that are in these texts, or may begin in one that was cut."""
-    whole, cut = "\n".join(texts), "\n".join(filter(_CUT.search, texts))
-    return {each for each in secrets if each in whole or each[:SHORT] in cut}
+def without_url_passwords(text: str) -> str:
+    """Return a text with a placeholder for the password of each URL.
+
+    >>> without_url_passwords("redis://:p@ss@cache:6379/0, https://shop:8443?to=ann@example.org")
+    'redis://:[redacted]@cache:6379/0, https://shop:8443?to=ann@example.org'
+    """
+    return _replaced(text, _url_passwords(text))
 
 
-def masked(texts: list[str], secrets: set[str]) -> list[str]:
-    """Return the texts without the secrets."""
-    if len(secrets) > _MAX_SECRETS:
-        return [str(REDACTED)] * len(texts)
-    whole = "\n".join(texts)
-    present = sorted((each for each in secrets if each[:SHORT] in whole), key=len, reverse=True)
-    if not present:
-        return texts
-    pattern = re.compile(
-        "|".join(re.escape(each) if len(each) >= SHORT else rf"(?<!\w){re.escape(each)}(?!\w)" for each in present)
-    )
-    return [pattern.sub(str(REDACTED), _without_cut_secrets(text, present)) for text in texts]
+class Mask:
+    """Replaces secrets and the passwords of URLs in texts. With `for_store`, it takes only the secrets that are certain.
+
+    >>> secrets = [own_secret("Bearer 4eC39HqLyjWDarjt"), own_secret("737")]
+    >>> Mask(secrets)("4eC39HqLyjWDarjt, 737, 7370"), Mask(secrets, for_store=True)("4eC39HqLyjWDarjt, 737")
+    ('[redacted], [redacted], 7370', '[redacted], 737')
+    """
+
+    def __init__(self, secrets: Iterable[Secret] = (), *, for_store: bool = False) -> None:
+        self._for_store = for_store
+        self.spellings: set[str] = set()
+        self._beginnings = _Beginnings()
+        self._reversed_ends = _Beginnings()
+        self.add(secrets)
+
+    def add(self, secrets: Iterable[Secret]) -> None:
+        shortest = DISTINCTIVE if self._for_store else _WORD
+        for value, is_certain in secrets:
+            if self._for_store and not is_certain:
+                continue
+            for each in _spellings(value, shortest, _LONG if self._for_store else shortest) - self.spellings:
+                self.spellings.add(each)
+                self._beginnings.add(each)
+                if len(each) > DISTINCTIVE:
+                    self._reversed_ends.add(each[::-1])
+
+    def __call__(self, text: str) -> str:
+        spans = _url_passwords(text)
+        if self.spellings:
+            spans = _merged([*spans, *self.spans(text)])
+        return _replaced(text, spans)
+
+    def spans(self, text: str) -> list[Span]:
+        """Return where a text has secrets, in order and without overlaps."""
+        shortest_cut = DISTINCTIVE if self._for_store else _CUT_SHOWN
+        found = [span for span in self._beginnings.find(text) if span[1] - span[0] >= DISTINCTIVE or _is_word(text, *span)]
+        found += self._beginnings.find_cut(text, shortest_cut)
+        backwards = text[::-1]
+        ends = [*self._reversed_ends.find(backwards), *self._reversed_ends.find_cut(backwards, DISTINCTIVE)]
+        return _merged([*found, *((len(text) - end, len(text) - start) for start, end in ends)])
 
 
-def _hidden(value: Any, shown: Any) -> Iterator[str]:
-    """Yield the strings and numbers of `value` that are redacted in `shown`."""
-    hidden = shown is REDACTED
-    if not hidden and value == shown:  # much faster than walking it
+class _Beginnings:
+    """Finds strings in texts: whole, by a long beginning, or by a shorter one before an ellipsis."""
+
+    def __init__(self) -> None:
+        self._sorted: list[str] = []
+        self._keys: set[str] = set()
+        self._lengths: set[int] = set()
+
+    def add(self, string: str) -> None:
+        insort(self._sorted, string)
+        self._keys.add(string[:_LONG])
+        self._lengths.add(min(len(string), _LONG))
+
+    def find(self, text: str) -> Iterator[Span]:
+        keys = self._keys
+        if len(keys) > _FEW:
+            keys = keys & {text[at : at + length] for length in self._lengths for at in range(len(text))}
+        for key in keys:
+            at = text.find(key)
+            while at >= 0:
+                end = at + (len(key) if len(key) < _LONG else self._common(text[at : at + LINE_BYTES]))
+                yield at, end
+                at = text.find(key, end)
+
+    def find_cut(self, text: str, shortest: int) -> Iterator[Span]:
+        """Only Rota's own ellipsis may follow fewer than `DISTINCTIVE` characters: three dots also end a sentence."""
+        for cut in _ELLIPSIS.finditer(text):
+            end = cut.start()
+            for length in range(shortest if cut[1] == CUT else DISTINCTIVE, min(_LONG, end + 1)):
+                if self._common(text[end - length : end]) == length:
+                    yield end - length, end
+
+    def _common(self, text: str) -> int:
+        """Return the most characters with which the text and one of the strings both begin."""
+        at = bisect(self._sorted, text)
+        neighbours = self._sorted[max(0, at - 1) : at + 1]
+        return max((len(commonprefix([text, each])) for each in neighbours), default=0)  # noqa: RUF071  # these are no paths
+
+
+def _is_word(text: str, start: int, end: int) -> bool:
+    return not (_IN_WORD.match(text, start) or text[end : end + 1].isalnum())
+
+
+def _url_passwords(text: str) -> list[Span]:
+    if not (("@" in text and "://" in text) or "password=" in text):
+        return []
+    spans = (match.span(match.lastgroup or 0) for match in _URL_PASSWORD.finditer(text))
+    return [(start, end) for start, end in spans if not _NO_PASSWORD.fullmatch(text, start, end)]
+
+
+def _merged(spans: list[Span]) -> list[Span]:
+    merged: list[Span] = []
+    for start, end in sorted(spans):
+        if merged and start < merged[-1][1]:
+            merged[-1] = merged[-1][0], max(end, merged[-1][1])
+        else:
+            merged.append((start, end))
+    return merged
+
+
+def _replaced(text: str, spans: list[Span]) -> str:
+    if not spans:
+        return text
+    parts, at = [], 0
+    for start, end in spans:
+        parts += [text[at:start], REDACTED]
+        at = end
+    return "".join([*parts, text[at:]])
+
+
+def _hidden(redactor: Redactor, value: Any, shown: Any, *, is_inside: bool) -> Iterator[Secret]:
+    """Yield the secrets of a value. `is_inside` says that it is part of a list or an object that is hidden as a whole."""
+    if not (is_inside or shown is REDACTED) and value == shown:  # much faster than walking it
         return
-    if isinstance(value, dict) and (hidden or isinstance(shown, dict)):
-        value.pop(OPEN, None)
-        for key, item in value.items():
-            yield from _hidden(item, shown if hidden else shown.get(key))
-    elif isinstance(value, list) and (hidden or isinstance(shown, list)):
-        shown_items = [shown] * len(value) if hidden else shown
-        for item, shown_item in zip(value, shown_items, strict=False):
-            yield from _hidden(item, shown_item)
-    elif hidden and value is not None and not isinstance(value, bool):
-        yield str(value)
+    if shown is REDACTED and isinstance(value, dict | list):
+        yield from _hidden(redactor, value, redactor.value(value), is_inside=True)
+    elif isinstance(value, dict) and isinstance(shown, dict):
+        for key in value.keys() - {OPEN, CELERY_ENVELOPE}:  # an envelope has the task's name and other harmless words
+            yield from _hidden(redactor, value[key], shown.get(key), is_inside=is_inside)
+    elif isinstance(value, list) and isinstance(shown, list):
+        for item, shown_item in zip(value, shown, strict=False):
+            yield from _hidden(redactor, item, shown_item, is_inside=is_inside)
+    elif value is None or isinstance(value, bool | dict | list):
+        return
+    elif shown is REDACTED:
+        yield own_secret(str(value))
+    elif is_inside:
+        yield Secret(str(value), isinstance(value, str) and len(value) >= _LONG)
 
 
-def _spellings(secret: str) -> set[str]:
-    """Return how a secret appears in a text: as it is, line by line, in a `repr`, JSON or a URL, and decoded from base64."""
-    forms = {secret, *secret.splitlines(), repr(secret)[1:-1], json.dumps(secret)[1:-1]}
-    forms.add(repr(f'"{secret}')[2:-1])  # inside a text with both kinds of quotes
-    raw = secret[:LINE_BYTES].encode(errors="replace")
-    forms |= {quote(raw), quote(raw, safe=""), quote_plus(raw)}
+def _spellings(secret: str, shortest: int, shortest_line: int) -> set[str]:
+    """Return how a secret appears in a text: whole or in parts, in a `repr`, JSON or a URL, and decoded from base64."""
+    if len(secret) < shortest:
+        return set()
+    forms = {secret}
+    if not _PLAIN.fullmatch(secret):
+        raw = secret[:LINE_BYTES].encode(errors="replace")
+        forms |= {
+            secret.strip(),
+            repr(secret)[1:-1],
+            json.dumps(secret)[1:-1],
+            quote(raw),
+            quote(raw, safe=""),
+            quote_plus(raw),
+        }
+        forms.add(repr(f'"{secret}')[2:-1])  # inside a text with both kinds of quotes
+        forms.update(line for line in secret.splitlines() if len(line) >= shortest_line)
+        forms.update(word for word in re.split(r"[\s;=]", secret) if len(word) >= _LONG)
     with suppress(ValueError):
-        data = base64.b64decode(secret, validate=True)
-        if len(data) >= SHORT:
+        if len(secret) % 4 == 0 and len(data := base64.b64decode(secret, validate=True)) > _WORD:
             forms |= {repr(data)[2:-1], data.decode(errors="replace")}
-    return {escape(form[:LINE_BYTES]) for form in forms if form.strip()}
-
-
-def _without_cut_secrets(text: str, secrets: list[str]) -> str:
-    """Hide the beginning of a secret wherever the text was cut."""
-    for cut in reversed(list(_CUT.finditer(text))):
-        kept = text[: cut.start()]
-        starts = [
-            found.start()
-            for each in secrets
-            for found in re.finditer(f"(?={re.escape(each[:SHORT])})", kept)
-            if each.startswith(kept[found.start() :])
-        ]
-        if starts:
-            text = f"{kept[: min(starts)]}{REDACTED}{text[cut.start() :]}"
-    return text
+    # A text may be masked twice.
+    return {escape(form[:LINE_BYTES]) for form in forms if len(form.strip()) >= shortest and form not in REDACTED}

@@ -47,6 +47,7 @@ _POSITIONAL = (inspect.Parameter.POSITIONAL_ONLY, inspect.Parameter.POSITIONAL_O
 _TOKEN_COUNT = re.compile("tokens|token(?:count|limit|budget|usage)")
 _ENDINGS = ("", "s", "key", "keys", "hash", "id", "value", "string")
 """What may follow a secret word without a mark, as in `secretkey`."""
+_NOT_ALPHANUMERIC = bytes(code for code in range(256) if not bytes([code]).isalnum())
 _HEADER_NAME = re.compile(r"[\w-]{1,64}")
 
 
@@ -80,10 +81,27 @@ class Redactor:
         self.has_own_words = len(self._words) > len(SECRET_WORDS)
         if not all(self._words):
             raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
-        # These must not refer to `self`: a worker makes a redactor for each failure, and would leave it to the cycle collector.
+        # These must not refer to `self`, which would leave each redactor to the cycle collector.
         self._secret_words = lru_cache(4096)(lambda key: [word for word in letters if _has_word(key, word)])
         self._parameters = lru_cache(1024)(lambda task: _positional_names(declared[task].function))
         self._defaults = lru_cache(1024)(lambda task: _text_defaults(declared[task].function))
+        self._ascii_words = [word.encode().translate(None, _NOT_ALPHANUMERIC) for word in letters]
+        self._declares_secrets: dict[str, bool] = {}
+
+    def may_hide(self, text: str, task: str | None = None) -> bool:
+        """Return false if a JSON text, of this task if there is one, certainly has nothing to redact. It is not decoded."""
+        if task is not None and task not in self._declares_secrets and self.knows(task):
+            names, rest = self._parameters(task)
+            fields = _field_names(tuple(each for hints in self._hints(task).values() for each in hints))
+            self._declares_secrets[task] = any(map(self.is_secret, {*names, rest, *self._defaults(task), *fields}))
+        if self._declares_secrets.get(task or ""):
+            return True
+        letters = text.encode(errors="ignore").lower().translate(None, _NOT_ALPHANUMERIC)
+        return any(map(letters.__contains__, self._ascii_words))
+
+    def value(self, value: Any) -> Any:
+        """Return JSON data with its secret fields redacted."""
+        return self._redact(value, _Hints(), 0)
 
     def payload(self, text: str) -> Any:
         """Decode stored JSON and redact it."""
@@ -148,9 +166,9 @@ class Redactor:
         """Return all that `positional_names` may return."""
         return {name for task in self._tasks for names, rest in [self._parameters(task)] for name in (*names, rest)}
 
-    def step(self, name: str, text: str) -> Any:
-        """Return a step's redacted value. Its name counts as its key."""
-        return _marked(text, self._member(name, _decode(text), (), 0))
+    def step(self, name: str, text: str, task: str | None = None) -> Any:
+        """Return a step's redacted value, or with `task` that task's result. The step's name counts as its key."""
+        return _marked(text, self._member(name, _decode(text), self._hints(task or "").get("return", ()), 0))
 
     def is_secret(self, key: str, value: object = "") -> bool:
         """Return whether a value under this key is hidden. A text's `tokens` are not, nor a number such as `max_tokens`."""
@@ -276,6 +294,11 @@ class _Hints:
         if keys not in self._inner:
             self._inner[keys] = _Hints(_inner(self._types, *keys))
         return self._inner[keys]
+
+
+def has_mail(stored: str) -> bool:
+    """Return whether a job's arguments have the fields of a mail."""
+    return all(f'"{name}"' in stored for name in _MAIL_FIELDS)
 
 
 def masked_json(stored: str, redacted: object) -> str:

@@ -1,0 +1,72 @@
+"""Masks an exception for a log record, whose handlers may print the exception themselves or test its class."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from functools import lru_cache
+from typing import Any, cast
+
+from rota.codec.failures import message_of
+
+_MAX_ERRORS = 50
+"""The most causes and members that are searched. The others are left out."""
+
+
+def masked_error(error: BaseException, mask: Callable[[str], str]) -> BaseException:
+    """Return the exception, or a stand-in if it, a note, a cause or a member quotes a secret.
+
+    The stand-in has the name, the frames and the masked attributes of the exception, and `isinstance` takes it for one.
+    """
+    found = {id(error): error}
+    pending = [error]
+    while pending and len(found) < _MAX_ERRORS:
+        new = {id(each): each for each in _related(pending.pop()) if id(each) not in found}
+        found |= new
+        pending += new.values()
+    texts = [text for each in found.values() for text in (message_of(each), *_notes(each))]
+    if all(mask(text) == text for text in texts):
+        return error
+    stand_ins = {key: _stand_in_class(cast(type, type(each)))(each, mask) for key, each in found.items()}
+    for key, original in found.items():
+        stand_in = stand_ins[key]
+        stand_in.__cause__ = stand_ins.get(id(original.__cause__))
+        stand_in.__context__ = stand_ins.get(id(original.__context__))
+        stand_in.__suppress_context__ = original.__suppress_context__
+        if isinstance(original, BaseExceptionGroup):
+            vars(stand_in)["exceptions"] = tuple(stand_ins[id(each)] for each in original.exceptions if id(each) in found)
+    return stand_ins[id(error)]
+
+
+class _StandIn(Exception):
+    def __init__(self, original: BaseException, mask: Callable[[str], str]) -> None:
+        super().__init__(mask(message_of(original)))
+        self._original = original
+        self._mask = mask
+        self.__traceback__ = original.__traceback__
+        self.__notes__ = [mask(each) for each in _notes(original)]
+
+    def __getattr__(self, name: str) -> Any:
+        if name.startswith("_"):
+            raise AttributeError(name)
+        value = getattr(self._original, name)
+        return self._mask(value) if isinstance(value, str) else value
+
+    def __reduce__(self) -> tuple[Any, ...]:
+        return Exception, self.args
+
+
+@lru_cache(256)
+def _stand_in_class(kind: type) -> type[_StandIn]:
+    """A subclass of `kind` would run that class's own code, and some classes allow none."""
+    members = {"__module__": kind.__module__, "__qualname__": kind.__qualname__, "__class__": property(lambda _: kind)}
+    return type(kind.__name__, (_StandIn,), members)
+
+
+def _related(error: BaseException) -> list[BaseException]:
+    members = error.exceptions if isinstance(error, BaseExceptionGroup) else ()
+    return [each for each in (error.__cause__, error.__context__, *members) if each is not None]
+
+
+def _notes(error: BaseException) -> list[str]:
+    notes = vars(error).get("__notes__")
+    return [str(each) for each in notes] if isinstance(notes, list | tuple) else []
