@@ -240,7 +240,7 @@ class Redactor:
                 shown[key] = self._redact(item, hints.inner(key), depth + 1)
         if "value" in value and any(self._names_secret(value.get(label), value["value"]) for label in ("name", "key")):
             shown["value"] = REDACTED
-        if "content" in value and value.keys() >= _MAIL_FIELDS:
+        if "content" in value and is_mail(value):
             shown["content"] = _MAIL_CONTENT
         if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
             shown["value"] = _NOT_SHOWN
@@ -299,6 +299,11 @@ class _Hints:
 def has_mail(stored: str) -> bool:
     """Return whether a job's arguments have the fields of a mail."""
     return all(f'"{name}"' in stored for name in _MAIL_FIELDS)
+
+
+def is_mail(value: Mapping[str, Any]) -> bool:
+    """Return whether a JSON object is a mail, whose content is hidden."""
+    return value.keys() >= _MAIL_FIELDS
 
 
 def masked_json(stored: str, redacted: object) -> str:
