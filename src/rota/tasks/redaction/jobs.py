@@ -15,6 +15,7 @@ from rota.codec.pending import readable_payload
 from rota.model import AttemptRow, Claimed, Failure, JobRow, NewJob
 from rota.model.context_facts import PARAMETERS
 from rota.model.legacy_causes import cancelled_by
+from rota.rules.logs import CUT
 from rota.rules.search import Hidden
 from rota.stores.previews import previews, whole_call
 from rota.tasks.redaction.texts import (
@@ -144,7 +145,11 @@ class JobSecrets:
         has_secret = has_url_password(key) or any(len(each) >= _IN_KEY and each in key for each in spellings)
         # A key may equal a short secret by chance, so there the task's declaration decides.
         is_short = any(key == each.value for each in self.found) and self._redactor.makes_keys_of_secrets(self._job.task)
-        return REDACTED if is_part or has_secret or is_short else key
+        is_cut = CUT in key and any(end - start >= DISTINCTIVE for start, end in self.mask.spans(key))  # see `key_text`
+        return REDACTED if is_part or has_secret or is_short or is_cut else key
+
+    def hides_key(self, key: str | None) -> bool:
+        return self.key(key) is REDACTED
 
     def limit_key(self, limit: str, key: str) -> str:
         """Without the task's code, unnamed arguments are not known as secrets, so the limit's name counts too."""
