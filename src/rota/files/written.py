@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import shlex
 from collections.abc import Collection, Container, Sequence
 from functools import lru_cache
@@ -11,6 +12,8 @@ from rota.codec.cells.row_fields import fold
 from rota.errors import ArgumentsError
 from rota.files.columns import targets_of
 from rota.files.options import ReadOptions
+from rota.tasks.job_record import decode_payload
+from rota.tasks.redaction.placeholders import check_value
 from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor
 
 OUTCOME = ("status", "result", "error", "job_id")
@@ -21,6 +24,7 @@ INEXACT = "inexact"
 
 _PREFIX = "rota_"
 _LISTING = {"id", "task", "queue", "status", "max_attempts", "args", "kwargs"}
+_redactor = Redactor()
 
 
 def added_name(name: str, taken: Container[str]) -> str:
@@ -75,9 +79,15 @@ def is_listing(columns: Collection[str]) -> bool:
 
 
 def check_not_redacted(column: str, cell: object, *, is_ours: bool = False) -> None:
-    """Raise `ArgumentsError` for a placeholder. In another program's file, only a secret's column can have one."""
+    """Raise `ArgumentsError` if a cell has a placeholder where `--wait` writes one.
+
+    The row's arguments are checked later, but they may have other names than the columns, or take a cell's JSON as text.
+    """
     if not isinstance(cell, str) or "[" not in cell:
         return
-    is_nested = is_ours and any(f'"{mark}"' in cell for mark in (REDACTED, TOO_DEEP))
-    if is_nested or (cell == REDACTED and (is_ours or Redactor().is_secret(column))):
-        raise ArgumentsError("the value was redacted: restore it, or run the stored job again with rota jobs retry")
+    if cell == REDACTED:
+        check_value(_redactor, column, json.dumps(cell))
+    elif is_ours and isinstance(decode_payload(cell), dict | list):
+        check_value(_redactor, column, cell)
+        if f'"{TOO_DEEP}"' in cell:
+            raise ArgumentsError("the value was redacted: restore it, or run the stored job again with rota jobs retry")

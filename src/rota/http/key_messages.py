@@ -15,7 +15,7 @@ from rota.http.context import Context, respond
 from rota.http.enqueue import AnyTask, Call, new_job, requested_task, split_calls
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
-from rota.http.signal_routes import refuse_mismatch
+from rota.http.signal_routes import refuse_mismatch, refuse_placeholder
 from rota.rules.messages import ID_UNTIL, check_starts
 from rota.rules.options import check_name
 
@@ -48,6 +48,7 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
     if task.batching is not None:
         raise HttpError(422, f"{task.name} is a batch, which cannot receive messages")
     app, new, text, id = context.app, new_job(context, task, call.job), bytes(call.value).decode(), call.id
+    refuse_placeholder(context, call.name, text)
     try:
         check_starts(new)
     except ConfigError as error:

@@ -19,6 +19,7 @@ from rota.http.context import Context, respond
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
 from rota.rules.options import check_name
+from rota.tasks.redaction.placeholders import PlaceholderRefused, check_value
 
 
 class PostQuery(Struct, forbid_unknown_fields=True):
@@ -39,6 +40,7 @@ async def post(context: Context) -> Response:
 
 def _post(context: Context, id: str, name: str, message_id: str | None, body: bytes) -> Response:
     text, value = _read(context.content_type, body)
+    refuse_placeholder(context, name, text)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
     refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
@@ -51,6 +53,8 @@ def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Respo
     app, (text, value) = context.app, _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
     refuse_mismatch(check := check_signal(app.store, id, name, text, is_strict=context.link is None))
+    if context.link is None:
+        refuse_placeholder(context, name, text)
     try:
         sent = app.signal(id, name, value)
     except MoveRefused:
@@ -74,6 +78,13 @@ def _read(kind: str, body: bytes) -> tuple[str, object]:
 def refuse_mismatch(check: SignalCheck) -> None:
     if check.mismatch:
         raise HttpError(422, f"{check.mismatch}. The job expects {check.expected}", parameter="body")
+
+
+def refuse_placeholder(context: Context, name: str, text: str) -> None:
+    try:
+        check_value(context.redactor, name, text)
+    except PlaceholderRefused as error:
+        raise HttpError(422, str(error), parameter="body") from None
 
 
 def _json_of(kind: str, body: bytes) -> str:

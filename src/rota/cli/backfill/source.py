@@ -23,6 +23,7 @@ from rota.files.conventions import find_conventions
 from rota.files.written import is_listing
 from rota.model import NewJob
 from rota.tasks.limits.registry import LimitRegistry
+from rota.tasks.redaction.placeholders import check_arguments
 from rota.tasks.task import BoundTask
 
 _MAX_REPORTED = 10
@@ -152,6 +153,7 @@ class Source:
             self.total += 1
             try:
                 job = self.job(row)
+                check_arguments(task._redactor, task.name, job.args)
                 limits.partitions(task.name, job.args)
                 limits.units(task.name, job.args)
                 largest = max(largest, len(job.args))

@@ -31,6 +31,7 @@ from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.intervals import Every
 from rota.rules.schedules.options import INHERITABLE
 from rota.rules.schedules.text import local_time, timing_text, timing_warning
+from rota.tasks.redaction.placeholders import check_arguments
 
 _COLUMNS = (
     name_column("task"),
@@ -291,6 +292,7 @@ def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bo
         raise click.UsageError("a schedule in memory:// would be lost when this command exits: use a persistent store")
     if args or json_args is not None or kwargs is not None:
         given["args"] = encode_untyped(tuple(as_declared(app, task, args, positional)), named, app.max_payload)
+        check_arguments(app._redactor(), task, given["args"])
     form = ScheduleForm(when=cron if every is None else Every(every).expression, **given)
     if form == ScheduleForm():
         raise click.UsageError("nothing to change: pass new arguments, or an option such as --cron")

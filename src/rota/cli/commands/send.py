@@ -30,6 +30,7 @@ from rota.errors import ArgumentsError
 from rota.files import ReadOptions
 from rota.rules.suggestions import did_you_mean
 from rota.tasks.job import Job
+from rota.tasks.redaction.placeholders import check_arguments
 
 _ONLY_WITH_FILE = ("dry_run", "resume", *ReadOptions.__struct_fields__)
 _ONLY_FOR_ONE_JOB = ("json_args", "key", "key_until", "replace", "max_delay")
@@ -133,11 +134,13 @@ def send(
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
+    _refuse_file_arguments(args)
+    positional = as_declared(app, name, args, positional)
+    check_arguments(app._redactor(), name, encode_untyped(tuple(positional), named, app.max_payload))
     if source is not None:
         send_rows(ctx, app, name, named, options)
         return
-    _refuse_file_arguments(args)
-    job = _enqueue(app, name, as_declared(app, name, args, positional), named, options)
+    job = _enqueue(app, name, positional, named, options)
     replaces = options["replace"] or (job.existed and app._client.defaults(name).replace)
     if not job.existed or replaces:
         audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])

@@ -14,6 +14,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import JobRow
+from rota.tasks.redaction.placeholders import check_value
 
 
 def form(page: Page) -> Response:
@@ -30,6 +31,7 @@ def post(page: Page) -> Response:
     try:
         value = read_value(values)
         raw, message_id = raw_json(value), values.get("message_id")
+        check_value(page.site.redactor, true_name, value)
         check = check_message(page.store, job.id, true_name, value, message_id).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the message's type: {check.mismatch}", misfit=True)

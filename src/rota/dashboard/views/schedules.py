@@ -23,6 +23,7 @@ from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
 from rota.rules.schedules.text import local_time, timing_warning
 from rota.rules.times import time_text, timestamp_of
+from rota.tasks.redaction.placeholders import check_arguments
 from rota.tasks.redaction.values import REDACTED
 
 _PAGE_SIZE = 50
@@ -74,7 +75,7 @@ def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
     job = schedule.job
     assert job is not None
     # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
-    is_public = not is_too_deep(job.args) and page.site.redactor.arguments(job) == json.loads(job.args)
+    is_public = not is_too_deep(job.args) and page.secrets(job).arguments() == json.loads(job.args)
     when, start, until = split_bounds(schedule.cron)
     return {
         "when": when.partition(" in ")[0],
@@ -103,9 +104,10 @@ def save(page: Page) -> Response:
         forms.check_current(values, "the schedule", forms.fingerprint(_values_of(page, listed_stored(stored, now))))
 
     try:
-        change = ScheduleEdit.from_form(
-            page.app._client, task, name, _form_of(values, None if new else _find(page, values)), new=new, check=check
-        )
+        entered = _form_of(values, None if new else _find(page, values))
+        if entered.args is not None:
+            check_arguments(page.site.redactor, task, entered.args)
+        change = ScheduleEdit.from_form(page.app._client, task, name, entered, new=new, check=check)
         if "preview" in values and (stored := change.preview().stored) is not None:
             return _render_form(page, values, preview=listed_stored(stored, page.now))
         change.apply()

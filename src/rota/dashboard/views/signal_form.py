@@ -11,6 +11,7 @@ from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value
 from rota.errors import ArgumentsError, ConfigError, MoveRefused
 from rota.model import JobRow
+from rota.tasks.redaction.placeholders import check_value
 
 
 def form(page: Page) -> Response:
@@ -26,6 +27,7 @@ def send(page: Page) -> Response:
     name = shown.name(true_name)
     try:
         raw = raw_json(value := read_value(values))
+        check_value(page.site.redactor, true_name, value)
         check = check_signal(page.store, job.id, true_name, value).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
