@@ -68,6 +68,7 @@ def test_a_lost_exception_fails_the_job_for_good(app, tmp_path, body, message):
         "for last in False, True:\n try: return last or busy()\n except Exception:\n  if last: raise",
         "try: raise Retry(5)\nexcept Exception:\n if time: return\n raise",
         "manager = contextlib.suppress(Retry)\ntry:\n with manager: raise Retry(5)\nexcept Exception: pass",
+        "try:\n try: raise Retry(5)\n except Exception as e: last = e\n raise last\nexcept Retry: pass",
         "try: raise Retry(5)\nexcept Again: pass\nexcept Exception: pass",
         "try: raise Busy()\nexcept (rota.Retry, Exception): pass",
         "try: busy()\nexcept [Retry][0]: pass\nexcept Exception: pass",

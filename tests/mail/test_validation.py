@@ -351,6 +351,7 @@ def test_compose_reads_files_and_takes_html_alone(shop: Mailer, tmp_path: Any) -
         (("orders.csv", b"\xc3\xbc", "text/csv; charset=latin-1"), "text/csv", "latin-1", b"\xc3\xbc"),
         (("invite", b"\xc3\xbc", "text/calendar; method=REQUEST"), "text/calendar", "utf-8", b"\xc3\xbc"),
         (("bill.pdf", b"%PDF", None), "application/pdf", None, b"%PDF"),
+        (("config.yml", "a: 1", "application/octet-stream"), "application/octet-stream", None, b"a: 1"),
         (("orders.json", "[]"), "application/json", None, b"[]"),
         (("logo", "<svg/>", "Image/SVG+XML; a=b"), "image/svg+xml", None, b"<svg/>"),
         ("notes.txt", "text/plain", "utf-8", "ü".encode()),

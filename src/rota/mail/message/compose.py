@@ -20,6 +20,8 @@ The content may be a `str` only for a textual type, such as `text/csv`, JSON or 
 
 _TEXTUAL_FORMATS = frozenset({"json", "jsonl", "ndjson", "xml", "yaml", "toml", "csv", "sql", "javascript", "sh", "rtf", "ics"})
 """The subtypes and suffixes that are text outside `text/*`, as in `application/json` and `image/svg+xml`."""
+_TEXT_FILES = _TEXTUAL_FORMATS | {"yml", "log", "ini", "cfg", "conf", "md", "rst", "eml", "pem", "gpx", "diff", "patch"}
+"""The extensions of text files whose type `mimetypes` knows only on some hosts."""
 
 
 def compose(
@@ -94,7 +96,7 @@ def _add_part(message: EmailMessage, name: str, content: object, kind: str) -> N
     maintype, _, subtype = media_type.strip().lower().partition("/")
     if not maintype or not subtype:
         raise ValueError("pass a MIME type such as application/pdf, or leave it out")
-    if isinstance(content, str) and _is_textual(maintype, subtype):
+    if isinstance(content, str) and (_is_textual(maintype, subtype) or Path(name).suffix[1:].lower() in _TEXT_FILES):
         data, is_utf8 = content.encode(), True
     elif isinstance(content, bytes | bytearray | memoryview):
         data = bytes(content)
