@@ -18,9 +18,11 @@ def generated_pages() -> dict[Path, str]:
     reference = DOCS / "reference"
     pages = {reference / "api" / file: marked(text, "the docstrings") for file, text in api_pages().items()}
     pages[reference / "commands.md"] = marked(commands(), "each command's `--help`")
-    # The site has only what is under docs/, so these two files are copied there.
-    changelog = (ROOT / "CHANGELOG.md").read_text("utf-8").replace("](docs/", "](../")
-    pages[reference / "changelog.md"] = marked(changelog, "`CHANGELOG.md`")
+    # The site has only what is under docs/, so these files are copied there.
+    changelog = (ROOT / "CHANGELOG.md").read_text("utf-8").replace("](SECURITY.md", "](security.md")
+    pages[reference / "changelog.md"] = marked(changelog.replace("](docs/", "](../"), "`CHANGELOG.md`")
+    security = (ROOT / "SECURITY.md").read_text("utf-8").replace("](docs/", "](../")
+    pages[reference / "security.md"] = marked(security, "`SECURITY.md`")
     benchmarks = (ROOT / "bench" / "RESULTS.md").read_text("utf-8")
     pages[reference / "benchmarks.md"] = marked(benchmarks, "`bench/RESULTS.md`")
     return pages

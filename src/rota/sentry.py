@@ -31,9 +31,9 @@ except ImportError as error:
     raise DriverMissing("the Sentry integration needs sentry-sdk 3 or newer: pip install 'rota[sentry]'") from error
 try:
     from sentry_sdk.scope import add_global_event_processor
-    from sentry_sdk.utils import event_from_exception
+    from sentry_sdk.utils import current_stacktrace, event_from_exception
 except ImportError as error:
-    _PARTS = "scope.add_global_event_processor or utils.event_from_exception"
+    _PARTS = "scope.add_global_event_processor, utils.current_stacktrace or utils.event_from_exception"
     raise missing(_PARTS, library="sentry-sdk", purpose="report failed jobs") from error
 
 __all__ = ["instrument"]
@@ -139,6 +139,10 @@ def _unraised(failure: FailedAttempt) -> RemoteError:
 
 
 def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
+    if sentry_sdk.get_client().options["attach_stacktrace"] and event.keys().isdisjoint(("type", "exception", "threads")):
+        # Sentry would attach the stack, with its variables, only after this processor.
+        frames = [each for each in current_stacktrace()["frames"] if each.get("module") != __name__]
+        event["threads"] = {"values": [{"stacktrace": {"frames": frames}, "crashed": False, "current": True}]}
     if any(has_mail(each._claimed.args) for each in job.batch):  # its text is in many variables, in many encodings
         for stack in (each for part in ("exception", "threads") for each in event.get(part, {}).get("values", ())):
             for frame in (stack.get("stacktrace") or {}).get("frames", ()):

@@ -44,10 +44,13 @@ def row_of(app, job, **changes):
     return replace(app.store.get([job.id])[0], **changes)
 
 
+def mask_of(arguments, **options):
+    text, redactor = json.dumps(arguments), Redactor()
+    return texts.Mask(texts.secrets_in(redactor, text, redactor.payload(text)), **options)
+
+
 def shown_log(arguments, lines):
-    text = json.dumps(arguments)
-    secrets = texts.secrets_in([(None, None), ("{", None), (text, Redactor().payload(text))])
-    return texts.masked(lines, texts.occurring(secrets, lines))
+    return list(map(mask_of(arguments), lines))
 
 
 def test_each_line_of_a_secret_is_hidden_in_a_log():
@@ -60,7 +63,10 @@ def test_each_line_of_a_secret_is_hidden_in_a_log():
     ("secret", "line", "shown"),
     [
         ("abc", "abc abcd", "[redacted] abcd"),
-        ("abcd", "xabcdx", "x[redacted]x"),
+        ("hunter2", "xhunter2 hunter22 a_hunter2 %3Dhunter2", "xhunter2 hunter22 a_[redacted] %3D[redacted]"),
+        ("hunter22", "xhunter22x", "x[redacted]x"),
+        (1, "try 1: HTTP/1.1", "try 1: HTTP/1.1"),
+        ("redacted", "[redacted]", "[redacted]"),
         ("it's", repr("\"it's"), "'\"[redacted]'"),
         ("sésame", json.dumps("sésame"), '"[redacted]"'),
         ("YWJjZA==", "abcd", "[redacted]"),
@@ -77,11 +83,52 @@ def test_a_log_hides_each_spelling_of_a_secret(secret, line, shown):
     assert shown_log({"users": [{"name": "adele", "password": secret}]}, ["adele", line]) == ["adele", shown]
 
 
-def test_a_log_with_too_many_secrets_is_hidden_whole(monkeypatch):
-    monkeypatch.setattr(texts, "_MAX_SECRETS", 1)
-    arguments = {"passwords": ["first", "second"]}
-    assert shown_log(arguments, ["first", "ok"]) == [REDACTED, "ok"]
-    assert shown_log(arguments, ["first second", "ok"]) == [REDACTED, REDACTED]
+LONG = "sk-live-4eC39HqLyjWDarjtT1zdp7dcXo0aB5uN"
+
+
+@pytest.mark.parametrize(
+    ("arguments", "text", "stored"),
+    [
+        ({"token": "hunter2"}, "hunter2", "hunter2"),
+        ({"token": "hunter22"}, "hunter22", "[redacted]"),
+        ({"card_number": 4111111111111111}, "4111111111111111", "[redacted]"),
+        (
+            {"credentials": {"user": "administrator", "password": "hunter22"}},
+            "administrator hunter22",
+            "administrator [redacted]",
+        ),
+        ({"credentials": {"key": LONG[:16], "expires": 10**16}}, f"{LONG[:16]} {10**16}", f"[redacted] {10**16}"),
+        ({"authorization": f"International {LONG}"}, f"International:{LONG}!", "International:[redacted]!"),
+        ({"private_key": f"overview\n{LONG}"}, f"overview of {LONG}", "overview of [redacted]"),
+        ({"token": LONG}, f"{LONG[:16]}; {LONG[-16:]}; {LONG[:15]}", f"[redacted]; [redacted]; {LONG[:15]}"),
+        ({"token": LONG}, f"'{LONG[:12]}...{LONG[-9:]}' sk-l{CUT}", f"'[redacted]...[redacted]' sk-l{CUT}"),
+        ({"dsn": f"postgresql://postgres:{LONG}@db"}, f"postgres refused {LONG}", "postgres refused [redacted]"),
+        ({"dsn": "postgresql://postgres:postgres@db"}, "postgres refused", "postgres refused"),
+        ({"secret_envelope": f'{{"task": "{LONG}"}}'}, f'"{LONG}"}}', f'"{LONG}"}}'),
+    ],
+)
+def test_a_stored_text_loses_only_what_is_certainly_secret(arguments, text, stored):
+    assert mask_of(arguments, for_store=True)(text) == stored
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("amqp://u:p@ss@h1;amqp://u:1x@h2", "amqp://u:[redacted]@h1;amqp://u:[redacted]@h2"),
+        ("postgresql://db/shop?password=a&user=b", "postgresql://db/shop?password=[redacted]&user=b"),
+        ("(https://shop:8443),ann@example.org", None),
+        ("https://shop:8443/ann@example.org http://[::1]:80,a@b", None),
+        ('f"redis://{user}:{password}@{host}" redis://u:***@h', None),
+    ],
+)
+def test_the_password_of_a_url_is_masked_by_its_syntax(text, shown):
+    assert texts.Mask()(text) == (shown or text)
+
+
+def test_many_secrets_with_one_beginning_are_all_found():
+    tokens = [f"{LONG}{number}." for number in range(300)] + [f"{number:09}" for number in range(300)]
+    text = " ".join(tokens[::50])
+    assert shown_log({"users": [{"token": each} for each in tokens]}, [text]) == [" ".join([REDACTED] * 12)]
 
 
 def test_a_secret_word_counts_only_at_the_end_of_a_word():
@@ -232,12 +279,12 @@ def test_a_list_of_keys_goes_by_the_fields_of_a_type_and_a_job_by_its_values(mem
 def test_a_failure_group_hides_a_secret_that_its_preview_lacks_and_its_message_cuts(memory):
     @memory.task(retry=None)
     def call(document: str, token: str):
-        raise ValueError("x" * (MAX_ERROR_LENGTH - 6) + token)
+        raise ValueError("-" * (MAX_ERROR_LENGTH - 6) + token)
 
-    call.enqueue("x" * PREVIEW_LENGTH, "hunter222")
+    call.enqueue("x" * PREVIEW_LENGTH, "hunter2")  # so short that it is stored
     memory.drain()
     [group] = failure_groups(memory.store, redactor=Redactor(memory.tasks)).groups
-    assert group.message == group.sample_error == "x" * (MAX_ERROR_LENGTH - 6) + REDACTED
+    assert group.message == group.sample_error == "-" * (MAX_ERROR_LENGTH - 6) + REDACTED
 
 
 def test_a_mail_shows_its_subject_recipients_and_outcome_but_not_its_content(memory):

@@ -13,6 +13,7 @@ from sentry_sdk.integrations.logging import LoggingIntegration
 from sentry_sdk.transport import Transport
 
 from rota import Rota, current_job
+from rota.mail import Mailer, compose
 from rota.sentry import instrument
 
 
@@ -65,6 +66,15 @@ def overdue(who: str, password: str) -> None:
     tell(who)
     while current_job()._attempt.ended is None:
         threading.Event().wait(0.02)
+
+
+def send_mail():
+    """A mail's job fails, and so does a hook that quotes the job's secret."""
+    mailer = Mailer(app, url=f"file:{__file__}/outbox", sender="shop@example.org", max_attempts=1)
+    mailer.deliver_later(compose(to="ada@example.org", subject="Reset", text="/reset/" + "7f3a"[::-1]))
+    thread.on_failure(lambda job, failure: failure.final and sentry_sdk.capture_message(str(failure.error)))
+    thread.enqueue("hook", "hunter" + "2!")
+    app.drain()
 
 
 def main():

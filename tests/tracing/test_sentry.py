@@ -9,19 +9,33 @@ from pathlib import Path
 import pytest
 
 
-@pytest.mark.parametrize("instrumented", [True, pytest.param(False, marks=pytest.mark.slow)])
-def test_a_failed_job_is_one_event_with_what_its_task_has_set(instrumented, tmp_path):
+def run(function, tmp_path, *, instrumented=True):
+    """Return what a function of `sentry_tasks` prints, and the lines of its events."""
     file = tmp_path / "events"
     settings = {
         "SENTRY_EVENTS": str(file),
         "SENTRY_STORE": f"sqlite:///{tmp_path}/jobs.db",
         "SENTRY_INSTRUMENT": "1" * instrumented,
     }
-    command = [sys.executable, "-c", "import sentry_tasks; sentry_tasks.main()"]
+    command = [sys.executable, "-c", f"import sentry_tasks; sentry_tasks.{function}()"]
     printed = subprocess.run(
         command, cwd=Path(__file__).parent, env=os.environ | settings, capture_output=True, text=True, check=True
     )
-    events = [event for line in file.read_text().splitlines() if "exception" in (event := json.loads(line))]
+    return printed, file.read_text().splitlines()
+
+
+@pytest.mark.slow
+def test_no_event_has_the_text_of_a_mail_or_a_secret_from_a_hook(tmp_path):
+    _, lines = run("send_mail", tmp_path)
+    assert [("/reset/a3f7" in each, "hunter2!" in each) for each in lines] == [(False, False)] * 3
+    [mail] = [each for each in lines if "NotADirectoryError" in each]
+    assert '"vars"' not in mail
+
+
+@pytest.mark.parametrize("instrumented", [True, pytest.param(False, marks=pytest.mark.slow)])
+def test_a_failed_job_is_one_event_with_what_its_task_has_set(instrumented, tmp_path):
+    printed, lines = run("main", tmp_path, instrumented=instrumented)
+    events = [event for line in lines if "exception" in (event := json.loads(line))]
     assert sorted(event["user"]["id"] for event in events) == ["coroutine", "isolated", "overdue", "thread"]
     for event in events:
         who = event["user"]["id"]

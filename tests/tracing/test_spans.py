@@ -144,6 +144,14 @@ def test_each_failed_attempt_has_one_error_span(memory, provider, spans):
         assert "1 / 0" in span.events[0].attributes["exception.stacktrace"]
 
 
+def test_a_span_has_no_secret(memory, provider, spans):
+    instrument(memory, tracer_provider=provider)
+    memory.task(name="work", max_attempts=1)(lambda token: int(token)).enqueue("hunter2")
+    memory.drain()
+    [span] = spans("process")
+    assert ("[redacted]" in span.to_json(), "hunter2" in span.to_json()) == (True, False)
+
+
 def test_exceptions_go_to_the_logger_provider_if_there_is_one(memory, provider, spans):
     records, logs = InMemoryLogRecordExporter(), LoggerProvider(shutdown_on_exit=False)
     logs.add_log_record_processor(SimpleLogRecordProcessor(records))

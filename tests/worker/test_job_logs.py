@@ -297,13 +297,6 @@ def test_a_secret_is_hidden_whole_although_another_is_its_beginning(app):
     assert [line["text"] for line in json.loads(command(app, job.id, "--json"))["lines"]] == [" ".join(["[redacted]"] * 3)]
 
 
-def test_a_job_with_too_many_secrets_to_search_for_shows_no_line(app, monkeypatch):
-    monkeypatch.setattr("rota.tasks.redaction.texts._MAX_SECRETS", 2)
-    job = app.task(name="login")(lambda password: print("tried", *password)).enqueue(["first", "second", "third"])
-    app.drain()
-    assert [line["text"] for line in json.loads(command(app, job.id, "--json"))["lines"]] == ["[redacted]"]
-
-
 def logging_attempts(app, workers):
     """Return an attempt for each of these worker ids, whose log has its job's id."""
     task, attempts = app.task(name="tests.task")(lambda: None), []

@@ -11,6 +11,7 @@ from msgspec.structs import replace
 
 from rota._utils.lazy_modules import LazyModule
 from rota.codec import failure_of
+from rota.codec.pending import readable_payload
 from rota.model import Again, Cancelled, Claimed, Failed, Failure, Outcome, Released, Snoozed, Succeeded
 from rota.rules.logs import Entry
 from rota.tasks.current_job import CurrentJob, attempt_of, running_job
@@ -131,9 +132,13 @@ class Secrets:
 
     def _secrets_in(self, source: Claimed | Seen) -> list[texts.Secret]:
         redactor = self._redactor()
-        if isinstance(source, Claimed):
-            return job_secrets.JobSecrets(redactor, source).found
-        return texts.secrets_in(redactor, source.text, redactor.step(source.name, source.text, source.task))
+        if isinstance(source, Seen):
+            return texts.secrets_in(redactor, source.text, redactor.step(source.name, source.text, source.task))
+        found = list(map(texts.own_secret, redactor.secret_defaults(source.task)))
+        found += texts.secrets_in(redactor, readable_payload(source.args), redactor.arguments(source))
+        if source.context:
+            found += texts.secrets_in(redactor, source.context, redactor.payload(source.context))
+        return found
 
     def _redactor(self) -> values.Redactor:
         return values.Redactor() if self._task is None else self._task._redactor

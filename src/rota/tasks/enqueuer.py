@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Sequence
+from collections.abc import Callable, Container, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from rota._utils.clock import Duration, Micros
@@ -34,10 +34,11 @@ class TaskApp(Protocol):
     eager: bool
     _including_modules: list[str]
     _task_defaults: Any
-    tasks: dict[str, Any]
 
     def now(self) -> Micros | None: ...
 
+    @property
+    def tasks(self) -> Mapping[str, Any]: ...
     @property
     def _settings(self) -> Settings: ...
     @property

@@ -1,11 +1,13 @@
 """Each store that 0.11.0 wrote opens whole, with a step's retry and an error that quotes a secret."""
 
 import pytest
+from werkzeug.test import Client
 
 from released import differences, recorded
 from released.dumps import loaded
 from released.programs.v0_2_0_dev0_schema25 import RESULTS
-from released.programs.v0_11_0 import Program
+from released.programs.v0_11_0 import API_KEY, Program
+from rota.dashboard import Dashboard
 
 RELEASE = "0.11.0"
 
@@ -40,3 +42,10 @@ def test_a_step_is_retried_with_the_arguments_of_its_failed_attempt(opened):
     program.clock.move(hours=2)
     program.app.drain(queues=["parcels"], schedules=False)
     assert jobs["shipping"].refresh().result() == [3, "post"]
+
+
+def test_a_secret_in_a_stored_error_is_masked_when_it_is_shown(opened):
+    program, jobs = opened
+    assert API_KEY in jobs["tracking"].reason
+    page = Client(Dashboard(program.app, authorize=lambda _: "viewer")).get(f"/jobs/{jobs['tracking'].id}").text
+    assert ("[redacted] has expired" in page, API_KEY in page) == (True, False)

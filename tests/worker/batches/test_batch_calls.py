@@ -21,7 +21,7 @@ HOUR = 3600
 
 
 def accounts(task, number):
-    return task.enqueue_many(({"n": n, "token": f"hush-{n}", "iban": f"DE00-{n}"},) for n in range(number))
+    return task.enqueue_many(({"n": n, "token": f"hushed-{n}", "iban": f"DE00-{n}"},) for n in range(number))
 
 
 def lines(job):
@@ -71,13 +71,22 @@ def test_further_secret_words_apply_to_all_items():
         assert shown() == ["[redacted]"]
 
 
+def test_a_short_secret_of_another_item_is_stored_but_not_shown():
+    with Rota("memory://", job_logs="all") as app:
+        task = app.batch(size=2, wait=HOUR, name="sync")(lambda items: print(*(each["cvv"] for each in items)))
+        job, _ = task.enqueue_many([({"cvv": 737},), ({"cvv": 747},)])
+        app.drain()
+        shown = [line.text for line in shown_log(app.store, job.id, Redactor(app.tasks))]
+        assert (lines(job), shown) == (["737 747"], ["[redacted] [redacted]"])
+
+
 def test_the_secrets_in_the_results_of_all_items_are_hidden():
     with Rota("memory://", job_logs="all") as app:
 
         @app.batch(size=3, wait=HOUR, keep_result=True)
         def issue(numbers: list[int]) -> list[dict]:
-            print(*(f"hush-{number}" for number in numbers))
-            return [{"token": f"hush-{number}"} for number in numbers]
+            print(*(f"hushed-{number}" for number in numbers))
+            return [{"token": f"hushed-{number}"} for number in numbers]
 
         jobs = issue.enqueue_many((number,) for number in range(3))
         app.drain()

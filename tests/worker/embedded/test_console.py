@@ -9,6 +9,7 @@ from contextlib import contextmanager, redirect_stderr
 
 import pytest
 
+from rota.execution.secrets import mask_record
 from rota.tasks import events
 from rota.tasks.events import Event, EventKind
 from rota.worker.embedded.console import ConsoleReporter
@@ -59,7 +60,7 @@ def test_only_the_first_remaining_reporter_writes() -> None:
         ran("once")
         other.uninstall()
         assert stream.getvalue().splitlines() == ["rota: ran twice", "rota: ran once"]
-        assert (log.level, log.filters) == (logging.NOTSET, [])
+        assert (log.level, log.filters) == (logging.NOTSET, [mask_record])
 
 
 def test_logging_that_is_configured_later_uses_its_own_level() -> None:

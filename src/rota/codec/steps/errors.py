@@ -97,7 +97,13 @@ class SavedError(Struct, frozen=True, omit_defaults=True):
     partial: bool = False
     """Whether `args` and `attributes` are incomplete."""
     secrets: list[str] = []
-    """The secrets that it quotes. A replay raises it whole, so they are masked only where it is shown."""
+    """The secrets that it quotes. A replay raises it whole, and masks these in its own texts."""
+    masked: str | None = None
+    """The summary without secrets, if it has any."""
+
+    @property
+    def shown(self) -> str:
+        return self.masked or self.summary
 
     @property
     def summary(self) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from functools import lru_cache
 from typing import Any, cast
 
-from rota.codec.failures import message_of
+from rota.codec.failures import message_of, reporting
 
 _MAX_ERRORS = 50
 """The most causes and members that are searched. The others are left out."""
@@ -16,7 +16,16 @@ def masked_error(error: BaseException, mask: Callable[[str], str]) -> BaseExcept
     """Return the exception, or a stand-in if it, a note, a cause or a member quotes a secret.
 
     The stand-in has the name, the frames and the masked attributes of the exception, and `isinstance` takes it for one.
+    Never raises, whatever the exception's own code does.
     """
+    try:
+        with reporting():
+            return _masked(error, mask)
+    except BaseException:  # noqa: BLE001  # the exception may override standard attributes
+        return Exception(mask(message_of(error)))
+
+
+def _masked(error: BaseException, mask: Callable[[str], str]) -> BaseException:
     found = {id(error): error}
     pending = [error]
     while pending and len(found) < _MAX_ERRORS:

@@ -114,12 +114,13 @@ class Mask:
 
     def spans(self, text: str) -> list[Span]:
         """Return where a text has secrets, in order and without overlaps."""
-        shortest_cut = DISTINCTIVE if self._for_store else _CUT_SHOWN
         found = [span for span in self._beginnings.find(text) if span[1] - span[0] >= DISTINCTIVE or _is_word(text, *span)]
-        found += self._beginnings.find_cut(text, shortest_cut)
         backwards = text[::-1]
-        ends = [*self._reversed_ends.find(backwards), *self._reversed_ends.find_cut(backwards, DISTINCTIVE)]
-        return _merged([*found, *((len(text) - end, len(text) - start) for start, end in ends)])
+        ends = list(self._reversed_ends.find(backwards))
+        if CUT in text or "..." in text:
+            found += self._beginnings.find_cut(text, DISTINCTIVE if self._for_store else _CUT_SHOWN)
+            ends += self._reversed_ends.find_cut(backwards, DISTINCTIVE)
+        return _merged(found + [(len(text) - end, len(text) - start) for start, end in ends])
 
 
 class _Beginnings:

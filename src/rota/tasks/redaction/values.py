@@ -85,7 +85,7 @@ class Redactor:
         self._secret_words = lru_cache(4096)(lambda key: [word for word in letters if _has_word(key, word)])
         self._parameters = lru_cache(1024)(lambda task: _positional_names(declared[task].function))
         self._defaults = lru_cache(1024)(lambda task: _text_defaults(declared[task].function))
-        self._ascii_words = [word.encode().translate(None, _NOT_ALPHANUMERIC) for word in letters]
+        self._ascii_words = list(map(_ascii_letters, letters))
         self._declares_secrets: dict[str, bool] = {}
 
     def may_hide(self, text: str, task: str | None = None) -> bool:
@@ -96,8 +96,7 @@ class Redactor:
             self._declares_secrets[task] = any(map(self.is_secret, {*names, rest, *self._defaults(task), *fields}))
         if self._declares_secrets.get(task or ""):
             return True
-        letters = text.encode(errors="ignore").lower().translate(None, _NOT_ALPHANUMERIC)
-        return any(map(letters.__contains__, self._ascii_words))
+        return any(map(_ascii_letters(text).__contains__, self._ascii_words))
 
     def value(self, value: Any) -> Any:
         """Return JSON data with its secret fields redacted."""
@@ -335,6 +334,11 @@ def _own_metadata(job: JobRow | NewJob | Claimed) -> dict[str, str]:
 
 def _letters(text: str) -> str:
     return "".join(filter(str.isalnum, text.casefold()))
+
+
+def _ascii_letters(text: str) -> str:
+    """Like `_letters`, but much faster, and only for those in ASCII."""
+    return text.encode(errors="ignore").lower().translate(None, _NOT_ALPHANUMERIC).decode()
 
 
 def _has_word(key: str, word: str) -> bool:

@@ -1,0 +1,173 @@
+"""An attempt masks each text that it stores or logs, with every secret that it has seen."""
+
+import logging
+import traceback
+from contextlib import suppress
+from importlib import import_module
+from typing import NamedTuple
+
+import pytest
+
+from rota import Rota, current_job
+from rota.execution import secrets
+from support.patience import PATIENCE
+from support.workers import eventually, working
+
+KEY, OTHER = "made-up-" + "key-5512", "made-up-" + "key-7734"
+log = logging.getLogger("shop")
+
+
+class Login(NamedTuple):
+    user: str
+    password: str
+
+
+class RefusedError(OSError):
+    status = 401
+
+
+@pytest.fixture
+def app(store_url):
+    with Rota(store_url, job_logs="all", defaults={"max_attempts": 1}) as app:
+        yield app
+
+
+def refuse(text):
+    log.warning("asking with %s", text)
+    current_job().progress(1, 2, f"asking with {text}")
+    raise RefusedError(f"401 for {text}")
+
+
+def stored_texts(job):
+    [*_, attempt] = job.refresh().attempts()
+    return [job.reason, attempt.failure.trace.splitlines()[-1], job.row.progress, job.logs()[0].text]
+
+
+def assert_masked(job, caplog):
+    assert ["[redacted]" in each and KEY not in each for each in stored_texts(job)] == [True] * 4
+    for record in caplog.records:
+        if record.name == "rota" and record.exc_info:
+            assert KEY not in record.getMessage() + "".join(traceback.format_exception(*record.exc_info))
+
+
+@pytest.mark.parametrize("source", ["argument", "default", "output", "step", "signal", "parent", "gather"])
+def test_a_secret_is_removed_wherever_the_attempt_got_it(app, caplog, source):
+    @app.task(keep_result=True)
+    def login() -> Login:
+        return Login("ada", KEY)
+
+    @app.task(name="call")
+    def call(api_key: str = KEY if source == "default" else "") -> None:
+        job = current_job()
+        if source == "step":
+            job.step("login", lambda: {"accessToken": KEY})
+        elif source == "signal":
+            job.receive("token")
+        elif source == "parent":
+            [each.result() for each in job.after()]
+        elif source == "gather":
+            job.gather("logins", login, [()])
+        refuse(KEY)
+
+    if source == "output":
+        job = call.enqueue(app.task(lambda: KEY, name="issue", keep_result=True).enqueue().output)
+    else:
+        job = call.using(after=login.enqueue()).enqueue(*[KEY] * (source == "argument"))
+    if source == "signal":
+        job.signal("token", KEY)
+    app.drain()
+    assert_masked(job, caplog)
+
+
+def test_values_past_the_bound_on_memory_still_count(app, caplog, monkeypatch):
+    monkeypatch.setattr(secrets, "_MAX_UNREAD_CHARACTERS", 1)
+    job = app.task(lambda: refuse(current_job().step("token", lambda: KEY)), name="call").enqueue()
+    app.drain()
+    assert_masked(job, caplog)
+
+
+@pytest.mark.parametrize("raises", [True, False])
+def test_an_item_of_a_batch_loses_the_secrets_of_the_others(app, raises):
+    @app.batch(size=2, wait=0)
+    def push(messages: list[dict[str, str]]):
+        error = OSError(f"400 for {messages}")
+        if raises:
+            raise error
+        return [error, error]
+
+    jobs = [push.enqueue({"token": each}) for each in (KEY, OTHER)]
+    app.drain()
+    assert {job.refresh().reason for job in jobs} == {"400 for [{'token': '[redacted]'}, {'token': '[redacted]'}]"}
+
+
+def test_a_worker_masks_the_note_and_the_log_of_a_running_job(app):
+    @app.task
+    def call(api_key: str) -> None:
+        with suppress(RefusedError):
+            refuse(api_key)
+        eventually(lambda: seen)
+
+    seen = []
+    with working(app):
+        job = call.enqueue(KEY)
+        eventually(lambda: job.refresh().row.progress and job.logs())
+        seen += [job.row.progress, job.logs()[0].text]
+    assert ["asking with [redacted]" in each for each in seen] == [True, True]
+
+
+def test_hooks_the_policy_and_log_handlers_know_the_exception(app, caplog):
+    whole = []
+
+    @app.task(max_attempts=2, retry=lambda _attempt, error: whole.append(str(error)))
+    def call(api_key: str, cvv: int) -> None:
+        error = RefusedError(f"401 for {cvv}")
+        error.add_note(api_key)
+        raise error from ExceptionGroup("both", [KeyError(api_key)])
+
+    call.on_failure(lambda _job, failure: whole.append(failure.error.__notes__[0]))
+    job = call.enqueue(KEY, 737)
+    app.drain()
+    [record] = caplog.records
+    kind, error, _ = record.exc_info
+    assert (kind, isinstance(error, RefusedError), error.status, str(error)) == (RefusedError, True, 401, "401 for [redacted]")
+    assert "KeyError: '[redacted]'" in (printed := "".join(traceback.format_exception(error)))
+    assert KEY not in printed
+    assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for 737")
+
+
+def test_a_replay_raises_a_saved_error_whole_and_masks_it_under_other_arguments(app, caplog):
+    caught = []
+
+    @app.task
+    def call(api_key: str) -> None:
+        try:
+            current_job().using(max_attempts=2, retry="0s").step("ask", lambda: refuse(api_key))
+        except RefusedError as error:
+            caught.append(str(error))
+            current_job().step("note", lambda: None)
+            raise
+
+    job = call.enqueue(KEY)
+    app.drain()
+    assert app.store.set_arguments(job.id, job.row.args, job.row.args.replace(KEY, OTHER), None, None)
+    job.retry()
+    app.drain()
+    assert caught == [f"401 for {KEY}"] * 2
+    assert KEY not in repr([job.refresh().attempts(), job.steps(), job.logs()])
+    assert KEY not in repr([record.getMessage() for record in caplog.records if record.name == "rota"])
+
+
+@pytest.mark.slow
+def test_a_worker_learns_the_secrets_of_an_isolated_tasks_steps(tmp_path, monkeypatch, caplog):
+    monkeypatch.setenv("ROTA_URL", f"sqlite:///{tmp_path}/jobs.db")
+    monkeypatch.syspath_prepend(tmp_path)
+    (tmp_path / "secret_steps.py").write_text(
+        "from execution.test_secrets import KEY, Rota, current_job, refuse\n"
+        "app = Rota(job_logs='all')\n"
+        "@app.task(isolated=True, max_attempts=1)\n"
+        "def call(): refuse(current_job().step('token', lambda: KEY))\n"
+    )
+    tasks = import_module("secret_steps")
+    with tasks.app as app, working(app):
+        job = tasks.call.enqueue().wait(PATIENCE)
+        assert_masked(job, caplog)
