@@ -39,13 +39,15 @@ def task_options(spec: Options) -> Options:
         options["retry"] = float(spec["retry"])  # a small integer is refused as a count
     if "computed" in spec and "key" in spec:
         options["key"] = lambda value: spec["key"]
+    if "computed" in spec and "sequence" in spec:
+        options["sequence"] = lambda value: spec["sequence"]
     options |= {name: parity for name in ("by", "fair") if name in spec}
     return options | {kind: Limit(**limit_options(kind, spec[kind])) for kind in LIMITS if kind in spec}
 
 
 def call_defaults(spec: Options) -> Options:
-    """Return the key and the delays that a task declares."""
-    names = ("key", "delay", "max_delay") if spec.get("key") == "debounce" else ("key", "delay")
+    """Return the key, the delays and the sequence that a task declares."""
+    names = ("key", "delay", "max_delay") if spec.get("key") == "debounce" else ("key", "delay", "sequence", "halt")
     return {name: spec[name] for name in names if name in spec}
 
 
@@ -53,7 +55,8 @@ def switched_off(spec: Options, call: Options, *, follows: bool) -> Options:
     """Return the value that switches off each declared option that does not go with a call."""
     if "key" in call:
         key_until = "started" if call["key"] == "debounce" else "finished"
-        return {"key_until": key_until, "replace": False, "max_delay": False}
+        no_sequence = {"sequence": False, "halt": False} if call["key"] == "debounce" else {}
+        return {"key_until": key_until, "replace": False, "max_delay": False} | no_sequence
     if spec.get("key") == "debounce" and (follows or "sequence" in call):
         names = ["key", "max_delay"]
     else:

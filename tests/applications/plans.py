@@ -48,6 +48,7 @@ class _Planner:
         self.random = rng = random.Random(seed)
         self.transactions = random.Random(f"transactions {seed}")
         self.declarations = random.Random(f"declarations {seed}")
+        self.sequences = random.Random(f"sequences {seed}")
         self.weights: dict[str, int] = {}
         self.names = list("abc"[: rng.randint(1, 3)])
         # Gathers enqueue task "a", so it has no steps.
@@ -71,6 +72,8 @@ class _Planner:
             if spec.get("key") == "debounce":
                 at = self.declarations.randint(1, len(plan))
                 plan[at:at] = self.outage(task)
+        if self.sequences.random() < 0.3:
+            plan = [(verb, given | self.with_sequences(given["specs"]) if verb == "deploy" else given) for verb, given in plan]
         if self.transactions.random() < 0.5:
             return plan
         return [(verb, given | self.transactional() if verb == "deploy" else given) for verb, given in plan]
@@ -83,6 +86,12 @@ class _Planner:
             call = {"n": self.enqueued, "task": task, "script": rng.choices(ENDS, k=2), "meanwhile": rng.randint(0, 1)}
             plan += [("enqueue", call | {"delay": 0}), ("wait", {"seconds": rng.choice([1, 3, 12])})]
         return plan
+
+    def with_sequences(self, specs: dict[str, Options]) -> Options:
+        """Draw the sequences that the tasks of a release declare."""
+        choices = [{}, {"sequence": "s"}, {"sequence": "t", "halt": True}]
+        allowed = [name for name, spec in specs.items() if self.kinds[name] != "batch" and spec.get("key") != "debounce"]
+        return {"specs": specs | {name: specs[name] | self.sequences.choice(choices) for name in allowed}}
 
     def transactional(self) -> Options:
         """Draw the tasks of a release that write in an `@app.transaction`, as do their steps."""

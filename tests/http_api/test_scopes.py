@@ -321,6 +321,12 @@ def test_an_owners_first_page_has_its_jobs_and_next_is_one_of_them(app, quote, m
     assert ([job["id"] for job in last["jobs"]], last["next"]) == ([own[0]], None)
 
 
+def test_a_declared_sequence_is_the_callers_own_unless_sequences_are_shared(app):
+    app.task(name="quote", sequence=lambda customer: customer)(lambda customer: None)
+    ids = [Caller(app, shared=shared).post().json()["id"] for shared in ([], ["sequence"])]
+    assert [app.get(id).row.sequence for id in ids] == ["rota.user:partner:mine", "mine"]
+
+
 def test_a_declared_key_is_the_callers_own_unless_keys_are_shared(app):
     own = app.task(name="quote", key=lambda customer: customer)(lambda customer: None).enqueue("mine")
     first, second = (Caller(app).post().json() for _ in range(2))

@@ -29,7 +29,7 @@ from rota.rules.settings import check_strict_steps, task_retention
 from rota.rules.versions import check_version
 from rota.tasks.batches import BatchTask, is_item_function
 from rota.tasks.declaration.decorators import is_coroutine_function
-from rota.tasks.declaration.keys import FairKey, UniqueKey
+from rota.tasks.declaration.keys import FairKey, SequenceName, UniqueKey
 from rota.tasks.declaration.names import name_of
 from rota.tasks.limits.registry import declared_limits
 from rota.tasks.soft_timeout import check_soft_timeout
@@ -80,7 +80,8 @@ class TaskFactory:
             if inherited := [name for name in options if name not in given]:
                 error.add_note(f"{brief(function)} does not set these options, so `defaults` does: {', '.join(inherited)}")
             raise
-        _check_key(task, options.get("key"))
+        for option in ("key", "sequence"):
+            _check_constant(task, option, options.get(option))
         task._retry_mistake = self._retry_mistake(task.name if "retry" in given else "defaults", options)
         task._needs_result = task.keep_result and "keep_result" in given
         task._sets_priority = "priority" in options
@@ -149,6 +150,7 @@ class TaskFactory:
                 version=chosen.version,
                 retention=retention,
                 unique_key=UniqueKey(name, function, chosen.key) if options.computes_key else None,
+                sequence=SequenceName(name, function, chosen.sequence) if options.computes_sequence else None,
             )
 
         return make
@@ -165,7 +167,7 @@ def check_limits_are_own(task: Task[..., Any, Any], declared: Collection[Task[..
                 )
 
 
-def _check_key(task: Task[..., Any, Any], key: object) -> None:
+def _check_constant(task: Task[..., Any, Any], option: str, key: object) -> None:
     """Refuse `key="url"` beside a parameter `url`: it looks like the argument, but is one key for all jobs."""
     if not isinstance(key, str):
         return
@@ -175,6 +177,6 @@ def _check_key(task: Task[..., Any, Any], key: object) -> None:
         return
     if key in parameters:
         raise ConfigError(
-            f"{task.name}: key={key!r} would be one key for all its jobs, whatever their argument {key}: write "
-            f"key=lambda {key}: {key} for a key per value, or key=lambda {key}: {key!r} for a single key"
+            f"{task.name}: {option}={key!r} would be one {option} for all its jobs, whatever their argument {key}: write "
+            f"{option}=lambda {key}: {key} for a {option} per value, or {option}=lambda {key}: {key!r} for a single {option}"
         )

@@ -40,6 +40,7 @@ REFUSED_OPTIONS = {
     "at_most_once": "a batch finds a bad item by running the others again; pass max_attempts=1 for no retries",
     "strict_steps": "a batch has no steps",
     "version": "a batch has no steps",
+    **dict.fromkeys(("sequence", "halt"), "its items run together, not one after another"),
 }
 
 

@@ -115,7 +115,9 @@ class NamedTask(Configurable["NamedTask"]):
 
     def _keyed(self, job: NewJob, options: Options) -> NewJob:
         job = self._client.with_declared_fair(job)
-        return self._client.with_declared_key(job) if options.computes_key and job.key is None else job
+        if options.computes_sequence and job.sequence is None:
+            job = self._client.with_declared("sequence", job)
+        return self._client.with_declared("key", job) if options.computes_key and job.key is None else job
 
     def _new_jobs(self, calls: Calls, options: Options) -> Iterator[NewJob]:
         return each_call(

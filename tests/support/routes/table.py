@@ -30,7 +30,7 @@ OVER_DEFAULTS = {"queue": "own", "priority": 2, "max_attempts": 8, "expires": 80
 COMPUTED_KEY = {"key": lambda n: f"doc:{n}"}
 DEBOUNCE = {"key": "own", "replace": True, "delay": 30, "max_delay": 300}
 DECLARED = {name: {name: value} for name, value in OVER_DEFAULTS.items()} | {
-    name: EXAMPLES[name] for name in ("key", "key_until", "replace", "delay", "max_delay")
+    name: EXAMPLES[name] for name in ("key", "key_until", "replace", "delay", "max_delay", "sequence", "halt")
 }
 """Like `EXAMPLES`, for the options that a task can declare."""
 
@@ -64,6 +64,7 @@ CASES = [
     *(Case(f"declared {name}", task=options) for name, options in DECLARED.items() if name not in _TOGETHER),
     Case("declared lasting key", task={"key": "k", "key_until": "1h"}),
     Case("computed key", task=COMPUTED_KEY),
+    Case("computed sequence", task={"sequence": lambda n: f"doc:{n}", "halt": True}),
     Case("key over a computed one", using={"key": "k"}, task=COMPUTED_KEY | {"key_until": "forever"}),
     Case("key over a debounce", using={"key": "k"}, task=DEBOUNCE),
     Case("debounce switched off", using={"replace": False}, task=DEBOUNCE),
@@ -98,7 +99,7 @@ def refusal(route, case):
         ],
         "schedule": [
             (given & {"delay", "run_at"}, "omit delay and run_at"),
-            (given & {"after", "sequence"}, "cannot wait for other jobs"),
+            (options & {"after", "sequence"}, "cannot wait for other jobs"),
             (expires_at_a_time, "would expire at the same time"),
         ],
         "command": command_line,
@@ -109,10 +110,12 @@ def refusal(route, case):
         ],
         "sql": [
             (given - SQL_PARAMETERS, "function rota_enqueue.* does not exist"),
+            ("sequence" in options, "declares a sequence"),
         ],
     }.get(route.kind, [])
     if not route.has_code:
         refusals.append((callable(case.options.get("key")), "computes its unique key"))
+        refusals.append((callable(case.options.get("sequence")), "computes its sequence"))
     return next((pattern for applies, pattern in refusals if applies), None)
 
 

@@ -75,7 +75,7 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
 @click.option("--after", multiple=True, metavar="ID", help="Wait until this job has succeeded. Can be repeated.")
 @click.option("--when", type=click.Choice(["succeeded", "ended"]), help="How the jobs of --after must end. Default: succeeded.")
 @click.option("--sequence", help="Run after all earlier jobs of this sequence.")
-@click.option("--halt", is_flag=True, help="With --sequence: if the job fails, later ones wait until it is retried or deleted.")
+@click.option("--halt", is_flag=True, help="In a sequence: if the job fails, later ones wait until it is retried or deleted.")
 @click.option("--fair", metavar="KEY", help="Fairness key, such as a tenant's id. Keys with due jobs take turns.")
 @click.option(
     "--metadata", multiple=True, metavar="NAME=VALUE", callback=_metadata, help="Tag the job for searches. Can be repeated."
@@ -130,7 +130,8 @@ def send(
     options = {option: value for option, value in options.items() if option not in _ONLY_WITH_FILE}
     positional, named = parse_call(args, json_args, kwargs)
     options["after"] = options["after"] or None
-    options["replace"] = options["replace"] or None  # `False` would override the task's own option
+    for flag in ("replace", "halt"):
+        options[flag] = options[flag] or None  # `False` would override the task's own option
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")

@@ -122,9 +122,8 @@ def fair_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mappi
     return _text(fair_text, _call(key, names, arguments, label, "key"), label)
 
 
-def unique_key(key: Key, names: frozenset[str] | None, task: str, arguments: Mapping[str, object]) -> str | None:
-    """Return a job's unique key. A string stays as it is, so that it equals that of `using`. Raises `BadKey`."""
-    label = f"the unique key of task {task}"
+def computed_name(key: Key, names: frozenset[str] | None, label: str, arguments: Mapping[str, object]) -> str | None:
+    """Return a job's unique key or sequence. A string stays as it is, so that it equals that of `using`. Raises `BadKey`."""
     value = _call(key, names, arguments, label, "key")
     return value if isinstance(value, str) else _text(fair_text, value, label)
 

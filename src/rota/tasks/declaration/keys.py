@@ -1,4 +1,4 @@
-"""The functions that compute the unique key and the fairness key of a task's jobs when they are enqueued."""
+"""The functions that compute the unique key, the fairness key and the sequence of a task's jobs when they are enqueued."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from rota._utils.signatures import read_signature
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NewJob
 from rota.rules.limits import Key, key_arguments, named_parameters
-from rota.rules.limits.partitions import Binder, argument_binder, fair_key, unique_key
+from rota.rules.limits.partitions import Binder, argument_binder, computed_name, fair_key
 from rota.rules.options import check_name
 from rota.tasks.declaration.decorators import as_called
 from rota.tasks.dependencies.outputs import Output
@@ -49,9 +49,17 @@ class _KeyFunction:
             if isinstance(value, Output) and (self.arguments is None or name in self.arguments):
                 raise ArgumentsError(
                     f"{self._task}: {name} cannot be a job's output, because the {self.label} reads it: pass a value, or "
-                    f"give the key with using({self._option}=…)"
+                    f"give it with using({self._option}=…)"
                 )
         return arguments
+
+    def _name(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
+        label = f"the {self.label} of task {self._task}"
+        name = computed_name(self._key, self.arguments, label, self._arguments(job, args, kwargs))
+        try:
+            return None if name is None else check_name(self._option, name)
+        except ConfigError as error:
+            raise ArgumentsError(f"the function of `{self._option}` of task {self._task} returned an invalid {error}") from None
 
 
 class FairKey(_KeyFunction):
@@ -71,9 +79,17 @@ class UniqueKey(_KeyFunction):
         """Like `FairKey.add_to`. If the function returns `None`, the job is not unique."""
         if job.key is not None:
             return job
-        if (key := unique_key(self._key, self.arguments, self._task, self._arguments(job, args, kwargs))) is None:
+        if (key := self._name(job, args, kwargs)) is None:
             return replace(job, key_waiting=False, key_for=None, replace=False, max_delay=None)
-        try:
-            return replace(job, key=check_name("key", key))
-        except ConfigError as error:
-            raise ArgumentsError(f"the function of `key` of task {self._task} returned an invalid {error}") from None
+        return replace(job, key=key)
+
+
+class SequenceName(_KeyFunction):
+    _option = label = "sequence"
+
+    def add_to(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> NewJob:
+        """Like `FairKey.add_to`. If the function returns `None`, the job is in no sequence."""
+        if job.sequence is not None:
+            return job
+        sequence = self._name(job, args, kwargs)
+        return replace(job, sequence=sequence, halt=job.halt and sequence is not None)

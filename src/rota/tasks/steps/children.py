@@ -157,7 +157,12 @@ def children_of(task: object, client: Enqueuer, priority: int) -> Children:
             f"the jobs of a gather cannot have `key`, because they must be its own: omit it for {children.task}, or if that "
             "task declares it, switch it off with using(key=False)"
         )
-    refused = {"sequence": options.sequence, "after": options.after, "connection": connection}
+    if options.has_sequence:
+        raise ConfigError(
+            f"the jobs of a gather cannot have `sequence`: omit it for {children.task}, or if that task declares it, switch it "
+            "off with using(sequence=False)"
+        )
+    refused = {"after": options.after, "connection": connection}
     for option, value in refused.items():
         if value is not None:
             raise ConfigError(f"the jobs of a gather cannot have `{option}`: omit it for {children.task}")
