@@ -51,11 +51,11 @@ def shop(url: str) -> Rota:
 def test_replication_can_copy_every_table_that_matters(postgres_server: PostgresServer) -> None:
     """No sequence, no unlogged table, and no table without a replica identity, which rejects deletes once it is published.
 
-    Nothing writes to `rota_slots` any more, and waiting processes fill `rota_watches` again.
+    Waiting processes fill `rota_watches` again.
     """
     with postgres_server.database() as url, Rota(url) as app, psycopg.connect(url) as db:
         app.migrate()
-        assert db.execute(UNCOPIED).fetchall() == [("rota_slots", "r"), ("rota_watches", "r")]
+        assert db.execute(UNCOPIED).fetchall() == [("rota_watches", "r")]
 
 
 @pytest.mark.slow

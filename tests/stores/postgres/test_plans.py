@@ -123,7 +123,7 @@ def test_a_query_that_leaves_jit_on_is_far_too_cheap_for_it(session: Session) ->
 def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Session) -> None:
     for query in HOT_ON_POSTGRES:
         steps = kept_plan(empty, query)
-        for table in ("jobs", "history", "partition_stats", "places", "tallies"):
+        for table in ("jobs", "history", "partition_stats", "places"):
             assert f"Seq Scan on rota_{table}" not in steps, f"{query}:\n{steps}"
         assert "JIT:" not in steps, f"{query}:\n{steps}"
 

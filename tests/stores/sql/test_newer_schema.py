@@ -209,6 +209,10 @@ def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_w
         r"|create trigger rota_debounced_\w+ after |create function rota_track_debounced\("
         # Another source for an id that no process supplies.
         r"|alter table rota_places alter column id (drop identity$|set default )"
+        # Tables that none of their queries names.
+        r"|drop table rota_(slots|tallies)$"
+        # The trigger that refuses only a ticket that would break a sequence's order, with an error after which they try again.
+        r"|create trigger rota_ticket_taken |create function rota_check_ticket\("
         # The trigger that refuses them once they may no longer run.
         r"|create trigger rota_refuse_outdated |create function rota_check_worker\(",
         re.DOTALL,

@@ -307,25 +307,6 @@ create index rota_rooms_look on rota_rooms (look_at) where look_at is not null;
 
 create index rota_rooms_opens on rota_rooms (opens_at) where opens_at is not null;
 
--- The places that running jobs take. One counts only while its job runs under that very claim.
-create table rota_slots (
-    job uuid not null,
-    claim integer not null,
-    name text not null,
-    key text not null
-) with (
-    autovacuum_vacuum_scale_factor = 0,
-    autovacuum_vacuum_threshold = 10000,
-    autovacuum_vacuum_cost_delay = 0
-);
-
-create index rota_slots_job on rota_slots (job);
-
-create index rota_slots_room on rota_slots (name, key);
-
--- Older processes still find their places here, to record outcomes and to hand back jobs until they end; they take no new ones.
-alter table rota_slots add constraint rota_slots_closed check (false) not valid;
-
 -- The sizes that were set at run time.
 create table rota_limits (
     name text primary key,
@@ -366,21 +347,6 @@ create index rota_places_room on rota_places (name, key);
 
 -- The queries name this collation, so that a plan from an empty table cannot use the index that lacks the number.
 create index rota_places_number on rota_places (name collate "C", key collate "C", number);
-
--- How many places a worker has in a room by claims that were noted nowhere else. It tells so with what it ends and claims, and all
--- of it is forgotten with the worker. `worker` is its id and the line over which it told, with a slash between them.
-create table rota_tallies (
-    name text not null,
-    key text not null,
-    worker text not null,
-    taken integer not null,
-    primary key (name, key, worker)
-) with (
-    fillfactor = 50,
-    autovacuum_vacuum_scale_factor = 0,
-    autovacuum_vacuum_threshold = 2000,
-    autovacuum_vacuum_cost_delay = 0
-);
 
 -- How far each schedule is. What its jobs are is in the code of the workers that fire it.
 create table rota_schedules (
@@ -518,6 +484,16 @@ create table rota_key_sizes (
 create table rota_pruning (
     id integer primary key,
     positions text not null
+);
+
+-- A row to lock for each sequence in recent use. Row locks take no room in the server's lock table, unlike advisory locks.
+-- A row has no state, so any unlocked one may be deleted.
+create table rota_sequence_locks (
+    name text collate "C" primary key
+) with (
+    autovacuum_vacuum_scale_factor = 0,
+    autovacuum_vacuum_threshold = 10000,
+    autovacuum_vacuum_cost_delay = 0
 );
 
 -- It runs as its owner, because a worker's role may have no rights on the new table. One statement in 500 also merges the rows,
@@ -881,6 +857,24 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as 
     return null;
 end $debounced$;
 
+-- Remove in the release after 0.12, with its trigger and the fragment `lock_sequences_for_0_11`.
+-- A process of 0.11 takes only advisory locks, so it does not wait for a transaction with too many sequences for those. This
+-- takes the row's lock for it, and refuses a ticket that is out of date by then. On its own connections, 0.11 then tries again.
+create function rota_check_ticket() returns trigger language plpgsql
+set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $ticket$ begin
+    perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
+    insert into ROTA_SEQUENCE_LOCKS values (new.sequence) on conflict (name) do update set name = excluded.name where false;
+    if exists (
+        select from ROTA_JOBS
+        where sequence = new.sequence and ticket >= new.ticket and changed_by is distinct from pg_current_xact_id()::text::bigint
+        union all
+        select from ROTA_HISTORY where sequence = new.sequence and ticket >= new.ticket and halt and state = 'failed'
+    ) then
+        raise serialization_failure using message = 'a newer Rota has just enqueued into the same sequence: try again';
+    end if;
+    return new;
+end $ticket$;
+
 create trigger rota_count_insert after insert on rota_history referencing new table as added
 for each statement execute function rota_count_finished();
 
@@ -918,3 +912,6 @@ for each row when (old.debounce_key is not null) execute function rota_track_deb
 create trigger rota_debounced_requeued after update of excused on rota_jobs
 for each row when (new.debounce_key is not null and new.awaited and new.worker is null)
 execute function rota_track_debounced();
+
+create trigger rota_ticket_taken before update of ticket on rota_jobs
+for each row when (coalesce(current_setting('rota.sequences_locked', true), '') = '') execute function rota_check_ticket();

@@ -28,7 +28,7 @@ TABLES = (
     "rota_metrics",
     "rota_logs",
 )
-"""The locked tables: all except the migrations table and the permit counters, which only change with a claim.
+"""The locked tables. The others have only bookkeeping, which a transfer does not copy.
 
 The tables are locked in this order. An insert also locks `rota_keys` first, so locking the tables cannot deadlock with it.
 """

@@ -30,6 +30,7 @@ _TOO_OLD = "it is too old for this store: install a newer Rota there"
 _COMPATIBILITY = re.compile(r"-- Older processes (?P<effect>go on|end)(?:: (?P<remark>[^\n]+))?\.\n")
 
 _CREATE_TABLE = re.compile(r"create (?:unlogged )?table (\w+)")
+_DROP_TABLE = re.compile(r"drop table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CONCURRENT_INDEX = re.compile(r"^create index concurrently (\w+)\s+on (\w+)[^;]*;", re.MULTILINE)
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
@@ -41,7 +42,7 @@ _FUNCTION = re.compile(
 """Matches a statement that creates or changes a function, a call of `set_config`, or a `do` block."""
 _CATALOG_ONLY = re.compile(
     r"alter table \w+\s+(?:add column (?!.*\bcheck\b)|alter column \w+ (?:set default|drop identity)|set \(|rename to "
-    r"|replica identity |add constraint .* not valid$)"
+    r"|replica identity |add constraint .* not valid$)|drop table "
 )
 """The changes to a table that read none of its rows."""
 _SOURCE = re.compile(r"\b(?:from|join) (rota_\w+)")
@@ -92,15 +93,24 @@ def newest(dialect: str) -> int:
 
 
 def tables(dialect: str, version: int) -> list[str]:
-    """Return the tables that the migrations up to this version create."""
-    found = (match[1] for statement in _statements(dialect, version) if (match := _CREATE_TABLE.match(statement)))
-    return [name for name in found if name not in _RENAMED]
+    """Return the tables that exist after the migrations up to this version."""
+    names = []
+    for statement in _statements(dialect, version):
+        if created := _CREATE_TABLE.match(statement):
+            names.append(_RENAMED.get(created[1], created[1]))
+        elif dropped := _DROP_TABLE.match(statement):
+            names.remove(dropped[1])
+    return names
 
 
 @cache
 def all_tables() -> frozenset[str]:
-    """Return the names of Rota's tables in any database, including `rota_seal`, which stores SQLite's transfer lock."""
-    created = (name for dialect in ("sqlite", "postgres") for name in tables(dialect, newest(dialect)))
+    """Return the names of Rota's tables in any database, including `rota_seal`, which stores SQLite's transfer lock.
+
+    A table that a migration drops is included, because a store has it until that migration runs.
+    """
+    statements = (each for dialect in ("sqlite", "postgres") for each in _statements(dialect, newest(dialect)))
+    created = (match[1] for statement in statements if (match := _CREATE_TABLE.match(statement)))
     return frozenset(["rota_migrations", "rota_seal", *created])
 
 
@@ -338,7 +348,7 @@ def locked_tables(dialect: str, after: int) -> dict[str, bool]:
             if found := _CREATE_TABLE.match(statement):
                 new.add(found[1])
             elif (table := table_of(statement)) and table not in new and not _SET_OPTIONS.match(statement):
-                locked[table] = locked.get(table, False) or statement.startswith("alter")
+                locked[table] = locked.get(table, False) or statement.startswith(("alter", "drop"))
     return locked
 
 

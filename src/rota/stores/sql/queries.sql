@@ -230,7 +230,7 @@ release savepoint rota_lock
 rollback to savepoint rota_lock
 
 -- name: maintenance_due
--- Five flags:
+-- Six flags:
 --
 -- 1: whether a partition's recheck is over two minutes ahead. That means that the clock was set back, because claims set a
 -- recheck at most one minute ahead.
@@ -238,11 +238,17 @@ rollback to savepoint rota_lock
 -- 2 and 3: whether a schedule has expired, and whether a lasting key has.
 --
 -- 4 and 5: whether the task index and the held index can be dropped. Only SQLite overrides these two fragments.
+--
+-- 6: whether there are rows for locking sequences. Only Postgres has them.
 select exists (select 1 from rota_rooms where look_at > :now + 120000000),
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
        {has_unneeded_task_index},
-       {has_unneeded_held_index}
+       {has_unneeded_held_index},
+       {has_sequence_locks}
+
+-- fragment: has_sequence_locks
+false
 
 -- fragment: has_unneeded_held_index
 false

@@ -292,19 +292,6 @@ create table rota_places (
 
 create index rota_places_room on rota_places (name, key);
 
--- Older processes still find their places here, to record outcomes and to hand back jobs until they end; they take no new ones.
-create table rota_slots (
-    job text not null,
-    claim integer not null,
-    name text not null,
-    key text not null,
-    kept integer not null default 0 check (kept = 1)
-);
-
-create index rota_slots_job on rota_slots (job);
-
-create index rota_slots_room on rota_slots (name, key);
-
 -- How far each schedule is. What its jobs are is in the code of the workers that fire it.
 create table rota_schedules (
     task text not null,

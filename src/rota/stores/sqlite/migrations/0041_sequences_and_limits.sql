@@ -1,0 +1,3 @@
+-- Older processes go on.
+
+drop table rota_slots;
