@@ -92,7 +92,8 @@ def check_starts(job: NewJob) -> None:
     }
     if option := next((name for name, used in refused.items() if used), None):
         raise ConfigError(
-            f"a job that a message starts cannot have `{option}`: omit it or switch it off, or enqueue {job.task} and post to that job"
+            f"a job that a message starts cannot have `{option}`: omit it or switch it off, or enqueue {job.task} and "
+            "post to that job"
         )
 
 
