@@ -36,10 +36,23 @@ from support.workers import eventually
 pytestmark = pytest.mark.slow
 
 SECRET, HARMLESS = "made-up-9c41", "bakery-17"
-KINDS = ("held", "failed", "debounced", "halted", "behind", "follower", "by_field", "echoed", "asking", "mail")
+KINDS = (
+    "held",
+    "failed",
+    "debounced",
+    "halted",
+    "behind",
+    "follower",
+    "by_field",
+    "echoed",
+    "asking",
+    "reading",
+    "by_item",
+    "mail",
+)
 
 COMMANDS = {
-    "jobs": ["", "--csv", "--next-first"],
+    "jobs": ["", "--csv", "--next-first", "--awaiting-signal"],
     **dict.fromkeys(("jobs show", "jobs explain"), tuple(f"{{{kind}}}" for kind in KINDS)),
     "jobs failures": [""],
     "jobs signals": [""],
@@ -48,7 +61,7 @@ COMMANDS = {
     "jobs stack": ["{held}"],
     "jobs wait": ["{failed}"],
     "jobs signal": ["{held} go --force", "{asking} typo"],
-    "jobs post": ["{held} note --force"],
+    "jobs post": ["{held} note --force", "{reading} typo", "{reading} other-{value}"],
     **dict.fromkeys(("queues", "tasks", "workers", "limits", "keys", "schedules", "stats", "metrics", "migrate"), ("",)),
     "check": ["--jobs --max-wait 0.001"],
     "top": ["--once"],
@@ -57,7 +70,7 @@ COMMANDS = {
     **dict.fromkeys(("workers quiet", "workers resume", "workers stop"), ("--all",)),
     **dict.fromkeys(("queues pause", "queues resume"), ("default",)),
     **dict.fromkeys(("tasks pause", "tasks resume"), ("sync",)),
-    "limits set": ["partner 1/d --key {value}"],
+    "limits set": ["partner 1/d --key {value}", "vendor 1/d --key {value}", "vendor 1/d --key x{value}"],
     "limits clear": ["partner --key {value}"],
     "schedules add": ["sync other --kwargs {arguments} --cron @yearly"],
     "schedules edit": ["sync other --priority 1"],
@@ -109,11 +122,18 @@ class Shop:
             raise ValueError(f"{text} was declined")
 
         def echo(token: str = "", tenant: str = "") -> str:
+            current_job().emit(f"out {token or tenant}", 1)
             return current_job().step("link", lambda: f"/?key={token or tenant}")
 
         def ask(token: str = "", tenant: str = "") -> None:
             current_job().sleep(f"nap {token or tenant}", 0)
-            current_job().wait_any([f"go {token or tenant}", "stop"])
+            current_job().wait_any(f"go {token or tenant}", "stop")
+
+        def read(token: str = "", tenant: str = "") -> None:
+            current_job().receive_next(f"reply {token or tenant}")
+
+        def item(account: dict[str, str]) -> str:
+            return account.get("token") or account["tenant"]
 
         def bill(account: Any) -> None: ...
 
@@ -138,6 +158,8 @@ class Shop:
         bill.__annotations__["account"] = type(account)
         billing = app.task(name="bill", key=field, fair=field, rate=Limit("1/h", key=field, name="bank"))(bill)
         billing.using(key=False).enqueue(account)
+        buying = app.task(name="buy", key=item, fair=item, rate=Limit("1/h", key=item, name="vendor"))(lambda account: None)
+        buying.using(key=False).enqueue(self.arguments)
         plain = app.task(name="plain")(lambda **arguments: None)
         halting = charging.using(key=False, sequence=f"account:{value}", halt=True).enqueue(**self.arguments)
         mailer = Mailer(app, url="console:", sender="shop@example.org")
@@ -148,6 +170,8 @@ class Shop:
             "follower": plain.using(after=plain.using(after=halting).enqueue()).enqueue(),
             "echoed": app.task(name="echo", keep_result=True)(echo).enqueue(**self.arguments),
             "asking": app.task(name="ask")(ask).enqueue(**self.arguments),
+            "reading": app.task(name="read")(read).enqueue(**self.arguments),
+            "by_item": buying.using(key_until="forever").enqueue(self.arguments),
             "mail": mailer.deliver_later(compose(to="ada@example.org", subject="Hi", text=value), delay="1h")
             if value == SECRET
             else plain.enqueue(),
@@ -155,6 +179,8 @@ class Shop:
         app.drain()
         self.ids |= {kind: job.id for kind, job in jobs.items()}
         assert [jobs[kind].refresh().status for kind in ("by_field", "halted", "follower")] == ["held", "failed", "cancelled"]
+        assert jobs["by_item"].refresh().status == "held"
+        assert {wait.signal for wait in app.signal_waits()} == {f"go {value}", "stop", f"reply {value}"}
 
 
 def names_of(group: click.Group, prefix: str = "") -> Iterator[str]:
@@ -189,6 +215,8 @@ def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
     rules = [(one, rule) for rule in PAGES.iter_rules()] + [(several, rule) for rule in STORES_ROUTES.iter_rules()]
     form = {"queue": "default", "worker": "none", "size": "1/d", "action": "edit", "priority": "2", "step": "first"}
     yield "a retry from a step", one.get("/jobs/from-step", query_string={"id": shop.ids["failed"], "step": "call"}).text
+    yield "the waits for signals", one.get("/jobs?state=awaiting-signal").text
+    yield "the jobs of a limit", one.get("/limits?name=vendor&rank=0").text
     for method in ("GET", "POST"):
         for (client, rule), id, name in product(rules, shop.ids.values(), ("yearly", "partner")):
             if method in (rule.methods or ()):
@@ -206,12 +234,18 @@ def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
     yield "the audit log", audit
 
 
-def routes(shop: Shop) -> Iterator[tuple[str, str]]:
+def routes(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
     """Request every route for every job. A stream of events ends only for a job that has finished."""
     client = TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
     health = client.get("/v1/health?jobs=true").text
     assert "was declined" in health
     yield "the problems", health
+    client.post(f"/v1/jobs/{shop.ids['reading']}/signals/early {value}").raise_for_status()
+    client.post(f"/v1/jobs/{shop.ids['reading']}/messages/other {value}").raise_for_status()
+    # It has a key of its own. If its job were cancelled below, the store would log the message's name, which is not redacted.
+    by_key = {"name": f"other {value}", "job": {"kwargs": shop.arguments, "options": {"key": "other"}}}
+    client.post("/v1/tasks/sync/messages", json=by_key).raise_for_status()
+    yield "the audit log", client_of(shop.app).get("/audit").text
     yield "an unknown step", client.post(f"/v1/jobs/{shop.ids['failed']}/retry?from_step=typo").text
     for (method, route, _), id in product(ROUTES, shop.ids.values()):
         if not route.endswith("/events") or shop.app.get(id).status.final:
@@ -260,7 +294,7 @@ def test_only_a_secret_is_hidden(
         "commands": commands(shop, call, as_json=False, value=value, url=url, folder=tmp_path),
         "json": commands(shop, call, as_json=True, value=value, url=url, folder=tmp_path),
         "pages": pages(shop, value),
-        "routes": routes(shop),
+        "routes": routes(shop, value),
     }
     outputs = [*shown[surface], ("the log", caplog.text)]
     if value == SECRET:
@@ -278,12 +312,16 @@ def test_a_delivered_result_keeps_a_link_that_repeats_a_secret(call: Call, open_
 
 def test_an_operator_can_ask_for_the_secrets(call: Call, open_shop: Callable[[str], Shop]) -> None:
     shop = open_shop(SECRET)
-    runs = ["jobs", "jobs failures", "jobs explain {held}", "jobs show {mail}", "jobs wait {failed}", "keys", "limits"]
-    for run, flags in product([*runs, "top --once", "schedules show sync yearly"], ([], ["--json"])):
+    runs = ["jobs --awaiting-signal", "jobs signals", "jobs explain {held}", "jobs show {mail}", "keys", "limits"]
+    for run, flags in product([*runs, "schedules show sync yearly"], ([], ["--json"])):
         output = call.result(*run.format(**shop.ids).split(), *flags, "--show-secrets").output
         assert (SECRET in output, "[redacted]" in output) == (True, False), run
-    call.result("keys", "release", "charge", SECRET, "--show-secrets")
-    assert "[redacted]" in call.result("audit").output
+    for run in ("jobs", "top --once", "jobs wait {failed} --json"):  # these also show stored errors, which lack the secret
+        assert SECRET in call.result(*run.format(**shop.ids).split(), "--show-secrets").output, run
+    call("keys", "release", "charge", SECRET, "--show-secrets")
+    call("jobs", "cancel", "--signal", f"go {SECRET}", "--yes", "--show-secrets")
+    audit = call("audit")
+    assert ("[redacted]" in audit, "cancelled 1 job" in audit, SECRET in audit) == (True, True, False)
 
 
 @pytest.mark.parametrize("value", [SECRET, HARMLESS], ids=["secret", "harmless"])
@@ -296,10 +334,11 @@ def test_a_search_matches_no_secret(open_shop: Callable[[str], Shop], value: str
     assert search_jobs(app.store, Search(error="was declined"), redactor=app._redactor()).jobs
 
 
-def test_the_store_keeps_the_true_values(open_shop: Callable[[str], Shop]) -> None:
+def test_the_store_keeps_the_true_values_except_in_errors(open_shop: Callable[[str], Shop]) -> None:
     shop = open_shop(SECRET)
     job = shop.app.get(shop.ids["failed"])
-    assert job.attempts()[0].failure.message.startswith(f"{SECRET} was declined")
+    assert job.attempts()[0].failure.message.startswith("[redacted] was declined")
+    assert (json.loads(job.row.args), job.row.key) == (shop.arguments, SECRET)
     assert shop.app.get(shop.ids["echoed"]).result() == f"/?key={SECRET}"
 
 

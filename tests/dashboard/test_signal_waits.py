@@ -10,7 +10,7 @@ from click.testing import CliRunner
 
 from dashboard.shop import client_of, elements, follow, listed, post, submit, text
 from rota import Rota, current_job
-from rota.admin.messages.signal_waits import read_waits, summarize
+from rota.admin.messages.signal_waits import read_waits
 from rota.cli.group import rota
 from rota.errors import ConfigError
 from support.app_helpers import states
@@ -93,7 +93,7 @@ def test_a_summary_has_few_names(office, clock, monkeypatch):
     waiting(office, clock, "reply 1", "ok", "ok", "reply 2", "reply 3")
 
     def groups():
-        return [(each.signal, each.jobs, each.oldest.signal) for each in summarize(office.store).groups]
+        return [(each.signal, each.jobs, each.oldest.signal) for each in read_waits(office.store).summary().groups]
 
     assert groups() == [(None, 3, "reply 1"), ("ok", 2, "ok")]
     assert "Other signals, such as reply 1 ask 3 5 h" in text(client_of(office).get("/jobs?state=awaiting-signal"))

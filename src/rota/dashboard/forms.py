@@ -12,6 +12,7 @@ from typing import Any, TypeVar
 from rota._utils.clock import Micros, to_timestamp
 from rota._utils.ids import is_id
 from rota.admin import Search
+from rota.admin.messages.shown_waits import ShownSignal
 from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import Edit, State
@@ -87,7 +88,7 @@ def search_of(filters: Mapping[str, str]) -> Search:
         failing=state in ("retrying", "failing"),
         stranded=state == "stranded",
         awaiting_signal=state == AWAITING_SIGNAL,
-        signal=filters.get("signal"),
+        signal=ShownSignal(filters["signal"]) if "signal" in filters else None,
         fair=filters.get("fair"),
     )
 

@@ -11,18 +11,21 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Any
 
+from starlette.concurrency import run_in_threadpool
 from starlette.responses import Response
 from starlette.types import Receive, Scope, Send
 
 from rota._utils.clock import monotonic
+from rota.admin.steps.shown import PLACEHOLDER
 from rota.errors import ConfigError, RotaError, StoreError
 from rota.http.context import Context
-from rota.http.events import END, Cursor, event
+from rota.http.events import END, Cursor, event, true_streams
 from rota.http.poller import Query, version
 from rota.http.problems import HttpError
 from rota.http.scopes import permits
 from rota.model import JobRow
 from rota.rules.options import check_name
+from rota.tasks.redaction.jobs import JobSecrets
 
 MAX_WAIT = 60
 KEEP_ALIVE = 15.0
@@ -75,14 +78,20 @@ async def events(context: Context) -> Response:
     last = request.headers.get("last-event-id", "")
     if last == END:  # this status stops an EventSource from reconnecting
         return Response(status_code=204)
-    return _EventStream(context, Query(job.id, streams=names or None), Cursor.parse(last))
+    cursor = Cursor.parse(last)
+    true_names = {name: name for name in (*cursor.after, *names)}
+    if any(PLACEHOLDER in name for name in true_names):
+        true_names = await run_in_threadpool(true_streams, context.app.store, job.id, true_names)
+    cursor.resolve(true_names)
+    streams = tuple(sorted({true_names[name] for name in names}))
+    return _EventStream(context, Query(job.id, streams=streams or None), cursor, JobSecrets(context.redactor, job.row))
 
 
 class _EventStream(Response):
     media_type = "text/event-stream"
 
-    def __init__(self, context: Context, query: Query, cursor: Cursor) -> None:
-        self._context, self._query, self._cursor = context, query, cursor
+    def __init__(self, context: Context, query: Query, cursor: Cursor, secrets: JobSecrets) -> None:
+        self._context, self._query, self._cursor, self._secrets = context, query, cursor, secrets
         self.status_code, self.background = 200, None
         self.init_headers({"X-Accel-Buffering": "no"})
 
@@ -114,7 +123,8 @@ class _EventStream(Response):
             except StoreError:  # an EventSource would give up at the 503 that its next request got
                 continue
             except RotaError as error:
-                await write(event("problem", END, json.loads(bytes(HttpError.of(error).response().body))))
+                problem = json.loads(bytes(HttpError.of(error).response().body))  # it may name a stream
+                await write(event("problem", END, problem | {"detail": self._secrets.text(problem["detail"])}))
                 return
             if update is None:
                 continue

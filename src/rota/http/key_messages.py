@@ -18,6 +18,7 @@ from rota.http.scopes import scoped_name
 from rota.http.signal_routes import refuse_mismatch, refuse_placeholder
 from rota.rules.messages import ID_UNTIL, check_starts
 from rota.rules.options import check_name
+from rota.tasks.redaction.jobs import JobSecrets
 
 
 class MessageCall(msgspec.Struct, forbid_unknown_fields=True):
@@ -55,11 +56,15 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
         raise HttpError(422, str(error), parameter="options") from None
     if id is not None and context.grant.scopes("key"):
         id = scoped_name(context.grant, check_name("message id", id))
-    if not app.eager and (holder := holder_of(app.store, task.name, new.key)) is not None:
+    holder = None if app.eager else holder_of(app.store, task.name, new.key)
+    if holder is not None:
         refuse_mismatch(check_message(app.store, holder.id, call.name, text, id))
     job = task.client.post_to_key(new, (call.name, raw_json(text), id), call.id_until, None)
     if job is not None and not app.eager:
-        context.audit("post", f"posted a message {call.name!r} to job {job.id}", [job.id])
+        shown = JobSecrets(context.redactor, new).text(call.name)
+        if holder is not None:
+            shown = context.secrets(holder).text(shown)
+        context.audit("post", f"posted a message {shown!r} to job {job.id}", [job.id])
     started = job is not None and not job.existed
     return respond(
         {"id": job and job.id, "name": call.name, "added": job is not None, "started": started}, 201 if started else 200

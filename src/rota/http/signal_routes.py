@@ -11,6 +11,7 @@ from starlette.responses import Response
 
 from rota.admin.messages.inbox import check_message
 from rota.admin.messages.signal_checks import SignalCheck, check_signal, was_late
+from rota.admin.steps.shown import ShownSteps
 from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused
@@ -18,6 +19,7 @@ from rota.http.bodies import FORM
 from rota.http.context import Context, respond
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
+from rota.model import JobRow
 from rota.rules.options import check_name
 from rota.tasks.redaction.placeholders import PlaceholderRefused, check_value
 
@@ -27,29 +29,31 @@ class PostQuery(Struct, forbid_unknown_fields=True):
 
 
 async def send(context: Context) -> Response:
-    id, name = (await context.job("signal")).id, check_name("signal", context.request.path_params["name"])
+    job, name = (await context.job("signal")).row, check_name("signal", context.request.path_params["name"])
     if context.link is not None and context.link.value is not None:
-        return await run_in_threadpool(_send, context, id, name, "application/json", context.link.value)
-    return await run_in_threadpool(_send, context, id, name, context.content_type, await context.body())
+        return await run_in_threadpool(_send, context, job, name, "application/json", context.link.value)
+    return await run_in_threadpool(_send, context, job, name, context.content_type, await context.body())
 
 
 async def post(context: Context) -> Response:
-    id, name = (await context.job("signal")).id, context.request.path_params["name"]
-    return await run_in_threadpool(_post, context, id, name, context.query(PostQuery).id, await context.body())
+    job, name = (await context.job("signal")).row, context.request.path_params["name"]
+    return await run_in_threadpool(_post, context, job, name, context.query(PostQuery).id, await context.body())
 
 
-def _post(context: Context, id: str, name: str, message_id: str | None, body: bytes) -> Response:
+def _post(context: Context, job: JobRow, name: str, message_id: str | None, body: bytes) -> Response:
+    id, shown = job.id, _shown_name(context, job, name)
     text, value = _read(context.content_type, body)
     refuse_placeholder(context, name, text)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
     refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
     if added := context.app.get(id).post(name, value, message_id):
-        context.audit("post", f"posted a message {name!r} to job {id}", [id])
+        context.audit("post", f"posted a message {shown!r} to job {id}", [id])
     return respond({"id": id, "name": name, "added": added})
 
 
-def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Response:
+def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> Response:
+    id, shown = job.id, _shown_name(context, job, name)
     app, (text, value) = context.app, _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
     refuse_mismatch(check := check_signal(app.store, id, name, text, is_strict=context.link is None))
@@ -63,8 +67,19 @@ def _send(context: Context, id: str, name: str, kind: str, body: bytes) -> Respo
             raise
     late = not sent and was_late(app.store, id, name, check)
     if sent or late:
-        context.audit("signal", f"sent the signal {name!r} to job {id}", [id])
+        context.audit("signal", f"sent the signal {shown!r} to job {id}", [id])
     return respond({"id": id, "name": name, "sent": sent, "late": late})
+
+
+def _shown_name(context: Context, job: JobRow, name: str) -> str:
+    """Return a name for the audit log, and refuse one that is redacted already.
+
+    Unlike the dashboard, the API does not look up its true name: an app may take the secret in a name as proof of a caller.
+    """
+    steps = ShownSteps(context.app.store, job.id, context.secrets(job))
+    if steps.true_name(name) != name:
+        raise HttpError(422, f"the name {name!r} is redacted: pass the true name, or use the dashboard or the command line")
+    return steps.name(name)
 
 
 def _read(kind: str, body: bytes) -> tuple[str, object]:

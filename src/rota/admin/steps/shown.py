@@ -19,7 +19,7 @@ from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED
 from rota.tasks.steps.saved import SavedStep, names_of
 
-_PLACEHOLDER = REDACTED.removesuffix("]")
+PLACEHOLDER = REDACTED.removesuffix("]")
 """The beginning of `[redacted]` and of `[redacted 2]`."""
 
 
@@ -40,11 +40,11 @@ class ShownSteps:
         if (shown := self.secrets.text(name)) == name:
             return name
         number = self._numbers.get(self._secrets_in(name), 1)
-        return shown if number == 1 else shown.replace(REDACTED, f"{_PLACEHOLDER} {number}]")
+        return shown if number == 1 else shown.replace(REDACTED, f"{PLACEHOLDER} {number}]")
 
     def true_name(self, given: str) -> str:
         """Return the name that is shown as `given`. Any other name is returned as it is."""
-        if _PLACEHOLDER not in given:
+        if PLACEHOLDER not in given:
             return given
         return next((name for name in self._names if self.name(name) == given), given)
 

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from rota.admin.keys import holder_of
 from rota.admin.records import iso_timestamp, key_record
-from rota.admin.secrets import secrets_by_id, shown_unique_key
+from rota.admin.secrets import hides_unique_keys, secrets_by_id, shown_unique_key
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.loader.options import app_or_url_options, open_existing_app
@@ -17,7 +17,7 @@ from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Column, name_column, write_table
 from rota.model.lasting_keys import LastingKey
 from rota.stores.previews import previews
-from rota.tasks.redaction.values import Redactor
+from rota.tasks.redaction.values import REDACTED, Redactor
 
 COLUMNS = (name_column("task"), name_column("key"), Column("job"), Column("status", drop=1), Column("until"))
 
@@ -102,9 +102,15 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
 
 
 def _redacted(app: Rota, redactor: Redactor, keys: list[LastingKey]) -> list[LastingKey]:
-    """Redact each key by its job or, if that is gone, by the declaration of its task."""
+    """Redact each key by its job or, if that is gone, by the declaration and the other jobs of its task."""
     secrets = dict(secrets_by_id(app.store, redactor, {each.job for each in keys}))
-    return [
-        replace(each, key=secrets[each.job].key(each.key) if each.job in secrets else redactor.unique_key(each.task, each.key))
-        for each in keys
-    ]
+    with_gone_jobs = {each.task for each in keys if each.job not in secrets}
+    hidden = {task for task in with_gone_jobs if hides_unique_keys(app.store, redactor, task)}
+    hidden |= {each.task for each in keys if each.job in secrets and secrets[each.job].hides_key(each.key)}
+
+    def shown(each: LastingKey) -> str | None:
+        if each.job in secrets:
+            return secrets[each.job].key(each.key)
+        return REDACTED if each.task in hidden else redactor.unique_key(each.task, each.key)
+
+    return [replace(each, key=shown(each)) for each in keys]

@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import click
-from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits, set_size
+from rota.admin.limits.shown import shown_limits
 from rota.admin.records import limit_record
 from rota.app import Rota
 from rota.cli.audit import audit
@@ -18,7 +18,6 @@ from rota.cli.output.json import json_option, write_json
 from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.rules.limits.status import LimitStatus
-from rota.tasks.redaction.values import Redactor
 
 COLUMNS = (
     name_column("limit"),
@@ -54,13 +53,12 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    statuses, redactor = app.limits(), redactor_of(app)
-    setters = overrides_by(app.store, statuses[:max_rows])
+    statuses = app.limits()
+    shown = shown_limits(app.store, app._limit_registry, redactor_of(app), statuses[:max_rows])
+    setters = overrides_by(app.store, shown)
     if as_json:
         records = [
-            limit_record(replace(limit, key=redactor.limit_key(limit.name, limit.key)))
-            | {"set_by": setters[limit.name].user if limit.name in setters else None}
-            for limit in statuses[:max_rows]
+            limit_record(limit) | {"set_by": setters[limit.name].user if limit.name in setters else None} for limit in shown
         ]
         write_json({"limits": records, "more": max(0, len(statuses) - max_rows)})
         return
@@ -68,12 +66,12 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         echo("no limits")
         return
     now = current_time(app)
-    write_table(COLUMNS, [limit_cells(limit, now, redactor) for limit in statuses[:max_rows]])
+    write_table(COLUMNS, [limit_cells(limit, now) for limit in shown])
     if screen_width() is None:
         return
     for record in setters.values():
         echo(styled(f"{record.user} {record.description} {elapsed(record.at, now)} ago", dim=True))
-    if any(limit.size is None for limit in statuses[:max_rows]):
+    if any(limit.size is None for limit in shown):
         echo(styled("? is defined in task code: pass --app to see it", dim=True))
     if len(statuses) > max_rows:
         echo(styled(f"{len(statuses) - max_rows} more: raise --limit", dim=True))
@@ -148,7 +146,7 @@ def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
         echo(f"rota: {warning}", err=True)
 
 
-def limit_cells(limit: LimitStatus, now: Micros, redactor: Redactor) -> dict[str, Cell | str]:
+def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
     """Return the table cells of a limit or of one of its partitions."""
     ignored = "(may be ignored)" if limit.size is None else "(ignored: wrong kind of limit)"
     override = "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} {ignored}"
@@ -156,7 +154,7 @@ def limit_cells(limit: LimitStatus, now: Micros, redactor: Redactor) -> dict[str
         override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else ignored)
     return {
         "limit": Cell(limit.name, bold=True),
-        "key": redactor.limit_key(limit.name, limit.key) or "-",
+        "key": limit.key or "-",
         "size": limit.size or "?",
         "set": override or "-",
         "running": str(limit.running),

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from contextlib import suppress
 from itertools import groupby
 
@@ -10,9 +11,11 @@ from werkzeug.wrappers import Response
 from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.limits import change_key_size, list_limits, set_size
+from rota.admin.limits.shown import hidden_keys
 from rota.dashboard import forms
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
+from rota.model import LimitRow
 from rota.rules.limits.status import LimitStatus
 from rota.stores.previews import previews
 
@@ -30,19 +33,26 @@ def index(page: Page, problem: str | None = None) -> Response:
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
     declared = {} if page.app._limit_registry is None else page.app._limit_registry.declared()
     values = page.request.args
-    name, key, jobs = values.get("name"), values.get("key", ""), None
+    name, key, jobs = values.get("name"), "", None
     if name:
-        if page.site.redactor.hides_keys(name):  # its links give a rank, and a guessed key must not be confirmed
-            keys = dict(enumerate(each.key for partitions in limits for each in partitions if each.name == name))
-            key = keys.get(forms.integer(values, "rank") or 0, "")
+        partitions = [each for each in statuses if each.name == name]
+        key, is_hidden = _chosen_key(page, name, partitions)
+        listed = {name: _listed(partitions, key)}
+        hidden = {name: _hidden(page, name, [each for _, each in listed[name] if each.key != key])}
+        if is_hidden:
+            hidden[name].add(key)
         with suppress(NotSupported):
             jobs = limit_jobs(previews(page.store), name, key)
+    else:
+        listed = {partitions[0].name: _listed(partitions, None) for partitions in limits}
+        hidden = {limit: _hidden(page, limit, [each for _, each in rows]) for limit, rows in listed.items()}
     return page.render(
         "limits.html",
         limits=limits,
         setters=overrides_by(page.store, [partitions[0] for partitions in limits]),
         unkeyed={name for name, limit in declared.items() if limit.key is None},
-        listed={partitions[0].name: _listed(partitions, key if name else None) for partitions in limits},
+        listed=listed,
+        hidden=hidden,
         most=_MAX_PARTITIONS,
         name=name,
         key=key,
@@ -51,6 +61,24 @@ def index(page: Page, problem: str | None = None) -> Response:
         live=problem is None,
         status=200 if problem is None else 400,
     )
+
+
+def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[str, bool]:
+    """Return the key whose jobs are requested, and whether it is hidden. The link of a hidden key gives its rank instead."""
+    values = page.request.args
+
+    def is_hidden(key: str) -> bool:
+        own = next((each for each in partitions if each.key == key), LimitRow(name, key, running=0, held=0))
+        return key in _hidden(page, name, [own, *partitions[:_MAX_PARTITIONS]])
+
+    if "rank" not in values and not is_hidden(key := values.get("key", "")):  # a guess of a secret must not be confirmed
+        return key, False
+    key = dict(enumerate(each.key for each in partitions)).get(forms.integer(values, "rank") or 0, "")
+    return key, is_hidden(key)
+
+
+def _hidden(page: Page, name: str, partitions: Sequence[LimitStatus | LimitRow]) -> set[str]:
+    return hidden_keys(page.store, page.app._limit_registry, page.site.redactor, name, partitions)
 
 
 def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, LimitStatus]]:

@@ -187,7 +187,7 @@ class Redactor:
         return self._has_secret("", limit.partition(" by ")[2].split(", "))
 
     def limit_key(self, limit: str, key: str) -> str:
-        """Return the key of a limit's partition for a list of keys."""
+        """Return the key of a limit's partition, or the placeholder if `hides_keys` is true of the limit."""
         return REDACTED if key and self.hides_keys(limit) else key
 
     def unique_key(self, task: str | None, key: str | None) -> str | None:

@@ -21,6 +21,7 @@ from rota.admin.celery_jobs import retry_refusals
 from rota.admin.jobs import filter_by, find
 from rota.admin.keys import is_replaced, key_of
 from rota.admin.messages.inbox import Unread, unread_of
+from rota.admin.messages.shown_waits import shown_summary, shown_waits
 from rota.admin.messages.signal_waits import WaitGroup, all_waits, read_waits
 from rota.admin.records import (
     attempt_record,
@@ -202,8 +203,11 @@ def _print_advice(app: Rota, store: Store, search: Search) -> None:
 def _print_table(app: Rota, rows: list[JobRow]) -> None:
     now = current_time(app)
     waits = read_waits(app.store).by_job() if any(row.listening for row in rows) else {}
-    shown = ((each.job(), each.tags()) for each in secrets_of_all(app, rows))
-    write_table(_COLUMNS, [_cells(job, now, waits.get(job.id, []), tags) for job, tags in shown])
+    cells = [
+        _cells(secrets.job(), now, shown_waits(app.store, secrets, waits.get(row.id, [])), secrets.tags())
+        for row, secrets in zip(rows, secrets_of_all(app, rows), strict=True)
+    ]
+    write_table(_COLUMNS, cells)
 
 
 def _cells(row: JobRow, now: Micros, waits: list[SignalWait], tags: dict[str, str]) -> dict[str, Cell | str]:
@@ -231,12 +235,14 @@ def _details(row: JobRow) -> str:
 @click.option("--task", help="Only jobs of this task (full name).")
 @click.option("--signal", metavar="NAME", help="Only the signal of this name.")
 @json_option
+@secrets_option
 @app_or_url_options
 @click.pass_context
 def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
     """Count the jobs that wait for a signal, by signal and task, the longest wait first.
 
-    List the jobs with `rota jobs --signal NAME`, and send one its signal with `rota jobs signal`.
+    List the jobs with `rota jobs --signal NAME`, and send one its signal with `rota jobs signal`. Names that contain a
+    secret are counted among their task's other signals.
 
     \b
     Examples:
@@ -244,17 +250,18 @@ def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
       rota jobs signals --task shop.tasks.publish --json
     """
     filters = given_filters(ctx)
-    chosen = {name: filters.pop(name) for name in ("queue", "task", "signal")}
+    queue, task, signal_name = chosen = [filters.pop(name) for name in ("queue", "task", "signal")]
     if others := [name.replace("_", "-") for name, value in filters.items() if value and name != "awaiting_signal"]:
         raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
     app = open_existing_app(ctx)
-    summary, now = all_waits(app._admin_store).where(**chosen).summary(), current_time(app)
+    waits = all_waits(app._admin_store).where(queue, task)
+    summary, now = shown_summary(app.store, redactor_of(app), waits, signal_name), current_time(app)
     if as_json:
         write_json({"signals": [_group_record(group) for group in summary.groups], "total": summary.jobs})
     elif summary.groups:
         write_table(_SIGNAL_COLUMNS, [_group_cells(group, now) for group in summary.groups])
     else:
-        echo("no matching job waits for a signal" if any(chosen.values()) else "no job waits for a signal")
+        echo("no matching job waits for a signal" if any(chosen) else "no job waits for a signal")
 
 
 def _group_record(group: WaitGroup) -> dict[str, object]:

@@ -119,7 +119,7 @@ def _workers(snapshot: Snapshot) -> _Section:
 
 def _limits(snapshot: Snapshot) -> _Section:
     columns = select_columns(limits.COLUMNS, "limit", "key", "size", "running", "held")
-    return _Section("limit", columns, [limits.limit_cells(each, snapshot.now, snapshot.redactor) for each in snapshot.limits])
+    return _Section("limit", columns, [limits.limit_cells(each, snapshot.now) for each in snapshot.limits])
 
 
 def _failures(snapshot: Snapshot) -> _Section:

@@ -6,12 +6,13 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from msgspec import Struct
-from msgspec.structs import asdict, astuple, replace
+from msgspec.structs import asdict, astuple
 
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.admin.batches import running_jobs
 from rota.admin.counts import unfinished_by_queue
 from rota.admin.limits import list_limits
+from rota.admin.limits.shown import shown_limits
 from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
 from rota.app import Rota
@@ -22,7 +23,6 @@ from rota.rules.limits.status import LimitStatus
 from rota.stores.partitions import holding_partitions
 from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
-from rota.tasks.redaction.values import Redactor
 
 _FAILURES = 20
 """Number of recent failures shown."""
@@ -61,10 +61,9 @@ class Snapshot(Struct, frozen=True):
     load: Mapping[str, int]
     """The same, with each call of a batch as one job."""
     limits: list[LimitStatus]
-    """Limit partitions that hold jobs, ordered by the number held, highest first."""
+    """Limit partitions that hold jobs, ordered by the number held, highest first. Their keys are redacted."""
     failures: list[JobRow]
     """The most recently failed jobs, redacted."""
-    redactor: Redactor
 
     @property
     def total(self) -> Rates:
@@ -81,6 +80,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
     known = app._queues()
     in_flight = _in_flight(unfinished)
     limits = list_limits(app.store, app._limit_registry, app.now(), stored=holding_partitions(app.store))
+    holding = sorted((limit for limit in limits if limit.held), key=lambda limit: (-limit.held, limit.name, limit.key))
     return Snapshot(
         store=store.url,
         now=now,
@@ -94,12 +94,8 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         worker_rates={row.id: _rates([each for each in throughput if each.worker == row.id], window) for row in workers},
         in_flight=in_flight,
         load=running_jobs(store).slots(in_flight) if in_flight else {},
-        limits=sorted(
-            (limit for limit in limits if limit.held),
-            key=lambda limit: (-limit.held, limit.name, limit.key),
-        ),
+        limits=shown_limits(store, app._limit_registry, redactor_of(app), holding),
         failures=shown_jobs(app, previews(store).latest(State.FAILED, _FAILURES)),
-        redactor=redactor_of(app),
         took=monotonic() - started,
     )
 
@@ -120,9 +116,7 @@ def snapshot_record(snapshot: Snapshot) -> dict[str, Any]:
             | {"jobs": snapshot.in_flight.get(each.id, 0), "rates": _rates_record(snapshot.worker_rates.get(each.id, Rates()))}
             for each in snapshot.workers
         ],
-        "limits": [
-            limit_record(replace(each, key=snapshot.redactor.limit_key(each.name, each.key))) for each in snapshot.limits
-        ],
+        "limits": [limit_record(each) for each in snapshot.limits],
         "failures": [job_record(each) for each in snapshot.failures],
     }
 
