@@ -49,6 +49,7 @@ FILTERS = {
     "awaiting_signal": Names(cli="--awaiting-signal", dashboard="state"),
     "signal": Names(cli="--signal", dashboard="signal"),
     "fair": Names(cli="--fair", dashboard="fair"),
+    "sequence": Names(cli="--sequence", dashboard="sequence"),
     "error_group": Names(cli="--error-group", dashboard="error_group"),
     "worker": Names(dashboard="worker"),
     "since": Names(dashboard="since"),
@@ -95,9 +96,9 @@ class Shop:
         app.drain()
         parent.retry()
         worker, _ = claimed(app, queue="parcels")
-        cancelled = app.send("greet", "Bob")
+        cancelled = app.named("greet").using(sequence='to "Zoë": 71').enqueue("Bob")
         cancelled.cancel()
-        mail = app.named("greet").using(queue="mail", key="welcome", fair="acme").enqueue("Grace")
+        mail = app.named("greet").using(queue="mail", key="welcome", fair="acme", sequence='to "Zoë": 7').enqueue("Grace")
         with http_client(app, own=True) as client:
             response = client.post("/v1/tasks/charge/jobs", json={})
             assert response.is_success, response.text
@@ -115,6 +116,7 @@ class Shop:
             "awaiting_signal": (True, [approval, payment]),
             "signal": ("payment", [payment]),
             "fair": ("acme", [mail]),
+            "sequence": ('to "Zoë": 7', [mail]),
             "error_group": (group["id"], [failed]),
             "worker": (worker, [parent]),
             "since": (NOON, [retrying, cancelled, mail, owned]),

@@ -31,6 +31,7 @@ def where(
     key: str | None = None,
     *,
     fair: str | UnsetType = UNSET,
+    sequence: str | UnsetType = UNSET,
     search: str | UnsetType = UNSET,
     failing: bool = False,
     failed_since: datetime | None = None,
@@ -42,13 +43,14 @@ def where(
     """Select jobs for `change_all` or `edit_all`, by the filters of `rota jobs`. A job must match all of them.
 
     Raises `ConfigError` for an unknown status, and for a filter that would select more jobs than it seems to: an empty list of
-    states, an empty text, a term without a value such as `"tenant:"`, and `None` as `fair` or `search`.
+    states, an empty text, a term without a value such as `"tenant:"`, and `None` as `fair`, `sequence` or `search`.
 
     >>> where("failed", queue="mail", fair="acme").states
     (<State.FAILED: 'failed'>,)
     """
-    if fair is None or search is None:
-        raise ConfigError(f"{'fair' if fair is None else 'search'}=None would select every job: pass a value, or omit it")
+    for name, value in (("fair", fair), ("sequence", sequence), ("search", search)):
+        if value is None:
+            raise ConfigError(f"{name}=None would select every job: pass a value, or omit it")
     which = jobs.filter_by(status, queue, task, key)
     return checked(
         Search(
@@ -57,6 +59,7 @@ def where(
             which.task,
             which.key,
             fair=None if fair is UNSET else fair,
+            sequence=None if sequence is UNSET else sequence,
             query=None if search is UNSET else search,
             failing=failing,
             failed_since=None if failed_since is None else to_timestamp(failed_since, "failed_since"),

@@ -558,7 +558,8 @@ class Operations:
 
     def _callers_filter(self, where: admin.Search | Filter) -> admin.Search:
         search = admin.selection.checked(where)
-        return replace(search, key=search.key and scoped_name(self._client.visible_tenant(), "key", search.key))
+        names = {kind: name for kind in ("key", "sequence") if (name := getattr(search, kind))}
+        return replace(search, **{kind: scoped_name(self._client.visible_tenant(), kind, name) for kind, name in names.items()})
 
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.

@@ -101,10 +101,6 @@ def call(arguments: Any) -> str:
     return shortened(", ".join(parts), 160)
 
 
-def quoted(text: str) -> str:
-    return json.dumps(text, ensure_ascii=False)
-
-
 def shortened(text: str, length: int = 200) -> str:
     return text if len(text) <= length else f"{text[: length - 1]}…"
 
@@ -142,5 +138,5 @@ def _substitute(pattern: re.Pattern[str], text: str, replace: Callable[[re.Match
 
 FILTERS: dict[str, Callable[..., Any]] = {
     each.__name__: each
-    for each in (number, plural, percent, duration, timestamp, relative, highlighted, call, quoted, shortened, sentence, anchor)
+    for each in (number, plural, percent, duration, timestamp, relative, highlighted, call, shortened, sentence, anchor)
 } | {"public_name": public_name, "iso_timestamp": iso_timestamp}

@@ -38,6 +38,7 @@ FILTERS = {
     "worker": "Worker",
     "signal": "Signal",
     "fair": "Fairness key",
+    "sequence": "Sequence",
 }
 """The parameters of a job search, with their labels."""
 
@@ -90,6 +91,7 @@ def search_of(filters: Mapping[str, str]) -> Search:
         awaiting_signal=state == AWAITING_SIGNAL,
         signal=ShownSignal(filters["signal"]) if "signal" in filters else None,
         fair=filters.get("fair"),
+        sequence=filters.get("sequence"),
     )
 
 
