@@ -88,6 +88,7 @@ ONLY_POSTGRES = {
     "pass_on_wakeup",
     "has_wakeup_to_pass",
     "wake_timekeepers",
+    "open_transactions",
     "reset_role",
     "set_idle",
     "sizes",

@@ -2,7 +2,8 @@
 --
 -- A notification takes a lock that all commits of the server share, and every worker that it wakes runs several queries. So new
 -- jobs wake only as many workers as they need, and none while all are busy. `:notifies` is the store's option `notify`.
--- The function `rota_enqueue` has its own copy of these rules.
+-- The function `rota_enqueue` has its own copy of these rules. A worker that becomes idle between a write and its commit gets no
+-- notification, and watches `open_transactions` instead.
 --
 -- `:channel` is the *shared channel*, which wakes all idle workers. A worker's `wake_channel` wakes only that worker.
 -- A *timer* is the time at which a job is due or expires. A *timekeeper* is one of the few idle workers that are woken for it.
@@ -159,6 +160,12 @@ cross join {channels_to_wake}
 update rota_workers
 set asleep = :asleep, wake_channel = :wake_channel, poll = :poll, notify = :notifies
 where id = :worker and (asleep, wake_channel, poll) is distinct from (:asleep, :wake_channel, :poll)
+
+-- name: open_transactions
+-- The server's open transactions that have written or locked a row. A snapshot lists only those that are older than some
+-- finished transaction, which `set_idle` is for all that matter. Asking `pg_locks` which of them wrote to Rota's tables would
+-- lock the server's whole lock table.
+select pg_snapshot_xip(pg_current_snapshot())::text::bigint
 
 -- name: has_wakeup_to_pass
 -- Whether jobs wait in the queues of this busy worker while other workers are idle. This worker may have been the only one that
