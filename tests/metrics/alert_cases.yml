@@ -50,6 +50,25 @@ tests:
           - exp_labels: {job: rota, queue: stuck, severity: critical}
             exp_annotations: {summary: "Queue stuck has work, but no live worker serves it."}
 
+  - name: a late sequence is critical only if its backlog takes long too
+    interval: 1m
+    input_series:
+      - {series: 'rota_queue_ordered_wait_seconds{job="rota",queue="slow"}', values: 900x5}
+      - {series: 'rota_queue_ordered_lag_seconds{job="rota",queue="slow"}', values: 700x5}
+      - {series: 'rota_queue_ordered_wait_seconds{job="rota",queue="fast"}', values: 900x5}
+      - {series: 'rota_queue_ordered_lag_seconds{job="rota",queue="fast"}', values: 30x5}
+    alert_rule_test:
+      - alertname: RotaSequenceLagHigh
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, queue: slow, severity: critical}
+            exp_annotations: {summary: "A sequence in queue slow is more than 10 minutes behind: run `rota check --max-wait 10m`."}
+      - alertname: RotaSequenceWaitHigh
+        eval_time: 3m
+        exp_alerts:
+          - exp_labels: {job: rota, queue: fast, severity: warning}
+            exp_annotations: {summary: "A sequence in queue fast has waited for more than 10 minutes, but should catch up soon."}
+
   - name: long waits and pauses
     interval: 1m
     input_series:

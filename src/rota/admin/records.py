@@ -127,6 +127,9 @@ def queue_record(queue: Queue) -> Record:
         "paused_at": None if pause is None else iso_timestamp(pause.at),
         "paused_until": None if pause is None else iso_timestamp(pause.until),
         "paused_by": None if pause is None else pause.by or None,
+        "ordered": queue.ordered,
+        "ordered_since": iso_timestamp(queue.ordered_since),
+        "ordered_is_partial": queue.ordered_is_partial,
     }
 
 
@@ -145,7 +148,14 @@ def explanation_record(explanation: Explanation) -> Record:
         "paused": explanation.pause is not None,
         "paused_until": None if explanation.pause is None else iso_timestamp(explanation.pause.until),
         "moved": None if explanation.seal is None else _transfer_record(explanation.seal),
-        "wait": wait and {"jobs": waiting_record(wait.jobs), "step": wait.step, "predecessor": wait.predecessor},
+        "wait": wait
+        and {
+            "jobs": waiting_record(wait.jobs),
+            "step": wait.step,
+            "predecessor": wait.predecessor,
+            "head": wait.head,
+            "ahead": wait.ahead,
+        },
         "signals": [] if wait is None else wait.signals,
         "messages": [] if wait is None else wait.messages,
         "any_of": [] if wait is None else wait.any_of,

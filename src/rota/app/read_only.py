@@ -21,6 +21,7 @@ _READS = frozenset({
     "exists", "transfer_lock", "unfinished", "unfinished_counts", "unsettled_counts", "health", "waiting", "workers",
     "find_keys", "list_keys", "used_keys", "scheduled_at", "with_links", "find_key_sizes", "list_key_sizes",
     "retentions", "scan_text", "scan_owned", "scan_scheduled", "failure_times", "small_links",
+    "sequence_backlogs", "sequence_position",
 })  # fmt: skip
 """Any other method counts as a write, so a new one is refused until it is listed."""
 

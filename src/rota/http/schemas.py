@@ -95,6 +95,9 @@ SHARED: dict[str, Schema] = {
         paused_at=nullable(TIME),
         paused_until=nullable(TIME),
         paused_by=nullable(TEXT),
+        ordered=INTEGER,
+        ordered_since=nullable(TIME),
+        ordered_is_partial=BOOLEAN,
     ),
     "Health": record(
         ok=BOOLEAN, problems=array(record(kind=TEXT, name=TEXT, severity=TEXT, text=TEXT, jobs=INTEGER, job=nullable(TEXT)))

@@ -80,6 +80,24 @@ groups:
         annotations:
           summary: A job in queue {{ $labels.queue }} has waited for more than 10 minutes.
 
+      - alert: RotaSequenceLagHigh
+        expr: max by (job, store, queue) (rota_queue_ordered_lag_seconds) > 600
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A sequence in queue {{ $labels.queue }} is more than 10 minutes behind: run `rota check --max-wait 10m`."
+
+      - alert: RotaSequenceWaitHigh
+        expr: |
+          max by (job, store, queue) (rota_queue_ordered_wait_seconds) > 600
+          unless max by (job, store, queue) (rota_queue_ordered_lag_seconds) > 600
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: A sequence in queue {{ $labels.queue }} has waited for more than 10 minutes, but should catch up soon.
+
       - alert: RotaQueuePaused
         expr: max by (job, store, queue) (rota_queue_paused) == 1
         for: 6h

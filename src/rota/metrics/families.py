@@ -17,6 +17,7 @@ from rota.metrics.snapshot import Snapshot
 from rota.model import UNFINISHED, State
 from rota.rules.history.rollup import OTHER
 from rota.rules.queues.pauses import is_queue_paused
+from rota.rules.sequences import lag_of
 
 Labels = TypeVar("Labels", bound=tuple[str, ...])
 
@@ -78,6 +79,22 @@ def _queues(snapshot: Snapshot) -> Iterator[Metric]:
     yield _gauge("rota_queue_paused", "Whether the queue is paused.", ["queue"], paused)
     workers = {(queue,): serving_all + serving[queue] for queue in loads}
     yield _gauge("rota_queue_workers", "Live workers that serve the queue.", ["queue"], workers)
+    yield from _sequences(snapshot, loads)
+
+
+def _sequences(snapshot: Snapshot, loads: Mapping[str, Load]) -> Iterator[Metric]:
+    jobs, waits, lags = {}, {}, {}
+    for queue, load in loads.items():
+        jobs[queue,] = sum(each.jobs for each in load.ordered)
+        waits[queue,] = max((each.wait for each in load.ordered), default=0) / SECOND
+        own_lags = (lag_of(each.wait, each.jobs, snapshot.mean_runs.get(each.task)) for each in load.ordered)
+        lags[queue,] = max(own_lags, default=0) / SECOND
+    yield _gauge("rota_queue_ordered_jobs", "Jobs that wait behind the first job of their sequence.", ["queue"], jobs)
+    yield _gauge("rota_queue_ordered_wait_seconds", "The longest wait in a moving sequence.", ["queue"], waits)
+    meaning = "The longest wait in a moving sequence, with each wait capped at the time to run that sequence's backlog."
+    yield _gauge("rota_queue_ordered_lag_seconds", meaning, ["queue"], lags)
+    meaning = "Whether more sequences may have a backlog than one scrape reads."
+    yield GaugeMetricFamily("rota_ordered_jobs_incomplete", meaning, float(snapshot.ordered.is_partial))
 
 
 def _tasks(loads: Mapping[tuple[str, str], Load]) -> Iterator[Metric]:

@@ -9,6 +9,7 @@ from itertools import islice
 from typing import TypeVar
 
 from rota._utils.clock import Micros
+from rota.admin.sequences import SequenceLoad
 from rota.metrics.snapshot import Snapshot
 from rota.model import State
 from rota.model.queries import UnfinishedCount
@@ -33,6 +34,8 @@ class Load:
     """How long the oldest of them has waited. Time in a paused queue does not count."""
     demand: int = 0
     """The jobs that workers could be running now."""
+    ordered: list[SequenceLoad] = field(default_factory=list)
+    """The backlogs of a queue's sequences. They add no demand, because more workers would not start them sooner."""
 
     def add(self, count: UnfinishedCount, snapshot: Snapshot) -> None:
         self.states[count.state] += count.jobs
@@ -66,6 +69,8 @@ def queue_loads(snapshot: Snapshot) -> dict[str, Load]:
 
     for count in snapshot.counts:
         load_of(count.queue).add(count, snapshot)
+    for sequence in snapshot.ordered.sequences:
+        load_of(sequence.queue).ordered.append(sequence)
     for queue, schedules in snapshot.due_schedules.items():
         if not is_queue_paused(queue, snapshot.paused):
             load_of(queue).demand += schedules

@@ -13,6 +13,7 @@ from rota.admin import queues as admin
 from rota.admin.counts import unfinished_by_queue
 from rota.admin.queues import Queue
 from rota.admin.records import queue_record
+from rota.admin.sequences import ordered_backlog
 from rota.app import Rota
 from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
@@ -33,6 +34,9 @@ def queues(ctx: click.Context, as_json: bool) -> None:
     """List queues with their unfinished jobs, the wait of the oldest due job, and whether they are paused.
 
     A queue is listed if it has unfinished jobs, is paused, or is named by a worker or by the app.
+
+    The column "ordered" has the scheduled jobs that wait behind the first job of their sequence, and "ordered wait" has the
+    longest wait in a moving sequence. A "+" marks a lower bound, from a sample of the sequences.
 
     \b
     Examples:
@@ -125,6 +129,7 @@ def resume(ctx: click.Context, name: str, as_json: bool) -> None:
 def queue_columns(queues: Sequence[Queue], *more: Column) -> list[Column]:
     """Return the table columns for these queues, with `more` inserted before the pause column."""
     held = any(queue.states[State.HELD] for queue in queues)
+    ordered = any(queue.ordered for queue in queues)
     return [
         name_column("queue"),
         Column(State.SCHEDULED, right=True, drop=2),
@@ -132,6 +137,7 @@ def queue_columns(queues: Sequence[Queue], *more: Column) -> list[Column]:
         *([Column(State.HELD, right=True)] if held else []),
         Column(State.RUNNING, right=True),
         Column("oldest", right=True),
+        *([Column("ordered", right=True), Column("ordered wait", right=True, drop=3)] if ordered else []),
         *more,
         Column("paused", flexible=True, drop=1),
     ]
@@ -139,10 +145,13 @@ def queue_columns(queues: Sequence[Queue], *more: Column) -> list[Column]:
 
 def queue_cells(queue: Queue, now: Micros) -> dict[str, Cell | str]:
     """Return a queue's table cells."""
+    or_more = "+" if queue.ordered_is_partial else ""
     return {
         "queue": Cell(queue.name, "yellow" if queue.paused else None, bold=True),
         **state_cells(queue.states),
         "oldest": "-" if queue.waiting_since is None else elapsed(queue.waiting_since, now),
+        "ordered": f"{queue.ordered}{or_more}",
+        "ordered wait": "-" if queue.ordered_since is None else elapsed(queue.ordered_since, now) + or_more,
         "paused": _pause_cell(queue, now),
     }
 
@@ -160,7 +169,9 @@ def _find_queue(app: Rota, name: str) -> Queue:
     """Return a queue, or all queues as one."""
     now = current_time(app)
     jobs = [each for each in unfinished_by_queue(app.store, now) if name in (EVERY, each.queue)]
-    return admin.queue_of(name, jobs, admin.queue_pause(ALL_QUEUES if name == EVERY else name, app.store.pauses(), now), now)
+    pause = admin.queue_pause(ALL_QUEUES if name == EVERY else name, app.store.pauses(), now)
+    ordered = ordered_backlog(app.store, jobs, now)
+    return admin.queue_of(name, jobs, pause, now, ordered if name == EVERY else ordered.in_queue(name))
 
 
 def _subject(name: str) -> str:

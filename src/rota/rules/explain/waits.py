@@ -53,6 +53,10 @@ class Wait(Struct, frozen=True):
     """The class and message of that attempt's error."""
     any_of: list[str] = []
     """The names that it has passed to `wait_any`. Each may be that of a signal or of a message."""
+    head: str | None = None
+    """The id of the job that blocks its sequence: the first unfinished one, or the one that has halted it."""
+    ahead: int | None = None
+    """The number of jobs before it in its sequence, including `head`."""
 
     @property
     def names(self) -> list[str]:
@@ -87,6 +91,12 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
     if wait.predecessor not in (None, wait.halted_by):
         relation = "an earlier call with its key" if sequence is None else f"before it in the sequence {sequence!r}"
         sentences.append(f"It waits for job {wait.predecessor}, which is {relation}.")
+    if wait.ahead == 1:
+        sentences.append("1 job is ahead of it in the sequence.")
+    elif wait.ahead:
+        sentences.append(f"{wait.ahead:,} jobs are ahead of it in the sequence, and the first is job {wait.head}.")
+    if wait.head is not None and wait.halted_by is None:
+        sentences.append(f"See what that job is doing with rota jobs explain {wait.head}.")
     if (head := wait.halted_by) is not None:
         sentences.append(f"The sequence {sequence!r} is halted, because job {head} failed: {wait.halt_reason}.")
         sentences.append(f"Fix the cause and use rota jobs retry {head}, or skip that job with rota jobs delete {head}.")

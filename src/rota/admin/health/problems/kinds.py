@@ -83,7 +83,8 @@ class ProblemKind(StrEnum):
     """A run is a minute overdue, no worker is alive to start a new schedule, or one stays paused for a restored tenant.
     Critical once a run is late by two minutes, or by the queue's own `max_wait`."""
     WAITING = "waiting", Subject.THRESHOLD
-    """A due job has waited longer than `max_wait`. Critical, with some exceptions while the queue's backlog shrinks."""
+    """A due job, or the next job of a moving sequence, has waited longer than `max_wait`. Critical, with some exceptions for
+    a backlog that shrinks or ends soon."""
     PAUSED = "paused", Subject.THRESHOLD
     """A queue or task has been paused longer than `max_pause`. Critical if due jobs wait."""
     VERSIONS = "versions"

@@ -15,6 +15,7 @@ from rota.admin.limits import list_limits
 from rota.admin.limits.shown import shown_limits
 from rota.admin.queues import Queue, build_queues
 from rota.admin.records import iso_timestamp, job_record, limit_record, queue_record, worker_record
+from rota.admin.sequences import ordered_backlog
 from rota.app import Rota
 from rota.cli.loader.options import current_time
 from rota.cli.output.secrets import redactor_of, shown_jobs
@@ -85,7 +86,9 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         store=store.url,
         now=now,
         window=window,
-        queues=build_queues(unfinished, pauses, workers, known, now, resume_times(store, pauses, now)),
+        queues=build_queues(
+            unfinished, pauses, workers, known, now, resume_times(store, pauses, now), ordered_backlog(store, unfinished, now)
+        ),
         rates={
             name: _rates([each for each in throughput if each.queue == name], window)
             for name in {each.queue for each in throughput}

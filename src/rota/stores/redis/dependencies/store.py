@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
+from rota.model.sequences import SequencePosition, SequenceSample
 from rota.model.workflows import VERSION_LINK, version_link
 from rota.stores.redis.client import MAX_PER_SCRIPT
 from rota.stores.redis.dependencies import links as workflows
@@ -17,6 +18,8 @@ from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
 
 _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
+_sample = msgpack.Decoder(SequenceSample).decode
+_position: Callable[[bytes], SequencePosition | None] = msgpack.Decoder(SequencePosition | None).decode
 
 
 class RedisDependencies(RedisFeature):
@@ -67,6 +70,12 @@ class RedisDependencies(RedisFeature):
     def halted_job(self, sequence: str) -> JobRow | None:
         first = workflows.first_in_sequence(self._ready(), sequence)
         return next((row for row in self.get(first) if row.halted), None)
+
+    def sequence_backlogs(self, limit: int) -> SequenceSample:
+        return _sample(self._ready().run("sequence_backlogs", limit))
+
+    def sequence_position(self, job: str) -> SequencePosition | None:
+        return _position(self._ready().run("sequence_position", compact_id(job)))
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         kept = workflows.kept_outcomes(self._ready(), [parent])

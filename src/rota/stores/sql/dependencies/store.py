@@ -6,6 +6,7 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
+from rota.model.sequences import Head, SequenceBacklog, SequencePosition, SequenceSample
 from rota.model.workflows import VERSION_LINK
 from rota.stores.sql import rows
 from rota.stores.sql.feature import MIN_ID, SqlFeature
@@ -34,6 +35,22 @@ class SqlDependencies(SqlFeature):
 
     def halted_job(self, sequence: str) -> JobRow | None:
         return next(map(rows.job, self._database.read("halted_job", {"name": sequence})), None)
+
+    def sequence_backlogs(self, limit: int) -> SequenceSample:
+        found = self._database.read("first_sequences", {"limit": limit + 1})
+        is_partial = len(found) > limit
+        if is_partial:
+            found = self._database.read("due_sequences", {"limit": limit}) + found
+        backlogs = {
+            name: SequenceBacklog(Head(id, queue, task, State(state), attempt, due), jobs, *next_job)
+            for name, id, queue, task, state, attempt, due, jobs, *next_job in found
+            if jobs > 0
+        }
+        return SequenceSample(list(backlogs.values())[:limit], is_partial)
+
+    def sequence_position(self, job: str) -> SequencePosition | None:
+        found = self._database.read("sequence_position", {"job_id": job})
+        return SequencePosition(*found[0]) if found else None
 
     def kept_outcome(self, parent: str) -> KeptOutcome | None:
         return next(map(save.kept_outcome, self._database.read("kept_outcomes", {"ids": [parent]})), None)

@@ -369,8 +369,9 @@ function Links.end_halt(id, job)
 end
 
 -- Make an unindexed job wait for its links. If the job's due time is in the future, NOT_BEFORE keeps that time, and the job
--- will not run before it.
+-- will not run before it. A job of a sequence keeps a past time too, such as that of its retry, because its wait counts from it.
 function Links.make_waiting(job)
-  job[NOT_BEFORE] = job[DUE] > now and job[DUE] or nil
+  local keeps_due = job[DUE] > now or (job[SEQUENCE] and job[DUE] ~= job[CREATED])
+  job[NOT_BEFORE] = keeps_due and job[DUE] or nil
   job[STATE], job[DUE] = 'scheduled', NEVER
 end
