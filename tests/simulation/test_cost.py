@@ -18,6 +18,7 @@ import pytest
 
 import rota
 from rota import Rota
+from rota._utils.lazy_modules import load_lazy_modules
 from rota.execution.history.recorder import HistoryRecorder
 from rota.worker import Worker
 from rota.worker.dispatch.completer import Completer
@@ -69,6 +70,12 @@ class Site:
     def _call(self, link: Link, name: str, method: Callable[..., Any], args: tuple[Any, ...]) -> Any:
         self.calls[name] += 1
         return method(*args)
+
+
+@pytest.fixture(autouse=True)
+def imported() -> None:
+    """Otherwise the first worker of a process would count its imports."""
+    load_lazy_modules()
 
 
 @pytest.fixture(autouse=True)
