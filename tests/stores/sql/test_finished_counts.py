@@ -162,3 +162,12 @@ def test_the_trigger_function_serves_no_other_table(postgres: tuple[Rota, psycop
     )
     with pytest.raises(psycopg.errors.RaiseException, match="in its own schema"):
         connection.execute(f"truncate {table}".encode())
+
+
+def test_an_ordered_job_is_counted_once_on_postgres(postgres_server: PostgresServer) -> None:
+    """An update of its finished row would subtract and add it again, which costs as much as finishing it."""
+    with postgres_server.database(tables=True) as url, Rota(url) as app, psycopg.connect(url) as connection:
+        job = app.task(lambda: None, name="a").using(sequence="s").enqueue()
+        app.run_one()
+        assert job.refresh().row.sequence == "s"
+        assert connection.execute("select jobs from rota_finished_counts").fetchall() == [(1,)]

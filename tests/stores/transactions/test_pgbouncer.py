@@ -11,7 +11,7 @@ import asyncpg
 import psycopg
 import pytest
 
-from rota import Rota
+from rota import Rota, StoreUnavailable
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.test_declared import Work
 from stores.transactions.test_guarantees import check_a_running_query_ends
@@ -44,6 +44,19 @@ def test_psycopg_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
         postgres_shop.send_receipt.using(connection=connection).enqueue(9)
         connection.rollback()
     assert postgres_shop.found() == ([], [0, 1, 2])
+
+
+def test_a_sequence_is_locked_through_a_pooler_until_the_commit(postgres_shop: Shop, pooled: str) -> None:
+    task = postgres_shop.send_receipt.using(sequence="s")
+    with psycopg.connect(pooled, prepare_threshold=None) as first, psycopg.connect(pooled, prepare_threshold=None) as second:
+        head = task.using(connection=first).enqueue(1)
+        second.execute("set local lock_timeout = '100ms'")
+        with pytest.raises(StoreUnavailable, match="lock"):
+            task.using(connection=second).enqueue(2)
+        second.rollback()
+        first.commit()
+        successor = task.using(connection=second).enqueue(2)
+    assert [link.parent for link in postgres_shop.app.store.links(successor.id, 10)] == [head.id]
 
 
 def test_asyncpg_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:

@@ -555,7 +555,7 @@ end $check$;
 
 -- However a job ends, its row is deleted. A job that is not in the history then was deleted, or is not kept.
 -- It touches no other job's row, so a transaction that finishes a job delays neither its followers nor their other parents.
--- Last changed in migrations/0037_envelopes.sql.
+-- Last changed in migrations/0041_sequences_and_limits.sql.
 create function rota_end_links() returns trigger language plpgsql
 set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $links$ declare
     ended record;
@@ -563,7 +563,7 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
     envelope constant text := '%' || chr(31) || 'envelope' || chr(31) || '0';
     begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
-    select state, reason, result into ended from ROTA_HISTORY where id = old.id;
+    select state, reason, result, sequence into ended from ROTA_HISTORY where id = old.id;
     if old.key is not null or old.key_waiting then
         update ROTA_LINKS
         set stage = 'abandoned',
@@ -591,7 +591,8 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
         where job = old.id and stage <> 'abandoned' and name not like inbox_lock and not (stage = 'ended' and name like envelope);
         delete from ROTA_LINKS
         where ctid = any(array(select ctid from ROTA_LINKS where job = old.id and name like inbox_lock for update skip locked));
-    elsif old.sequence is not null then
+    elsif old.sequence is not null and ended.sequence is null then
+        -- For workers of 0.11, which do not copy the column. Remove in the release after 0.12.
         update ROTA_HISTORY set sequence = old.sequence where id = old.id;
     end if;
     return null;

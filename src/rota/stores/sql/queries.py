@@ -155,7 +155,7 @@ def _lists(written: Mapping[str, str]) -> dict[str, str]:
         "given": copied(Is.GIVEN, *linked),
         "requeued": copied(Is.GIVEN | Is.FINISHED, "sequence", "key"),
         "replaced": copied(Is.REPLACED),
-        "kept": copied(Is.UNFINISHED | Is.FINISHED, "state", "due", "reason", "sequence"),
+        "kept": copied(Is.UNFINISHED | Is.FINISHED, "state", "due", "reason"),
         "loaded_unfinished": copied(Is.UNFINISHED, "state", "held_by", "halt", "listening"),
         "loaded_finished": copied(Is.FINISHED, "halt"),
     }

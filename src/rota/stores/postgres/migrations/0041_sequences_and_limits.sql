@@ -50,3 +50,46 @@ end $ticket$;
 
 create trigger rota_ticket_taken before update of ticket on rota_jobs
 for each row when (coalesce(current_setting('rota.sequences_locked', true), '') = '') execute function rota_check_ticket();
+
+-- The same function as before, but it leaves a finished job alone that has its sequence, because an update also recounts it.
+create or replace function rota_end_links() returns trigger language plpgsql
+set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $links$ declare
+    ended record;
+    inbox_lock constant text := chr(31) || 'posted' || chr(31) || '%' || chr(30);
+    envelope constant text := '%' || chr(31) || 'envelope' || chr(31) || '0';
+    begin
+    perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
+    select state, reason, result, sequence into ended from ROTA_HISTORY where id = old.id;
+    if old.key is not null or old.key_waiting then
+        update ROTA_LINKS
+        set stage = 'abandoned',
+            outcome = coalesce(
+                ended.state, case when old.worker is not null and not old.cancelling then 'succeeded' else 'cancelled' end
+            )
+        where job = old.id and name like envelope;
+    end if;
+    if old.awaited then
+        update ROTA_LINKS
+        set stage = 'ended', outcome = ended.state, reason = case when ended.state <> 'succeeded' then ended.reason end,
+            result = case when output then ended.result end
+        where parent = old.id and stage = 'open';
+    end if;
+    if old.waits > 0 and coalesce(ended.state = 'cancelled', old.cancelling) then
+        update ROTA_LINKS
+        set stage = 'abandoned'
+        where ctid = any(array(
+            select ctid from ROTA_LINKS where job = old.id and name > '' and stage in ('new', 'open') for update skip locked
+        ));
+    end if;
+    if old.waits is not null and ended.state is null then
+        -- Each statement has its own snapshot, so a sender may have committed an envelope since the first.
+        delete from ROTA_LINKS
+        where job = old.id and stage <> 'abandoned' and name not like inbox_lock and not (stage = 'ended' and name like envelope);
+        delete from ROTA_LINKS
+        where ctid = any(array(select ctid from ROTA_LINKS where job = old.id and name like inbox_lock for update skip locked));
+    elsif old.sequence is not null and ended.sequence is null then
+        -- For workers of 0.11, which do not copy the column. Remove in the release after 0.12.
+        update ROTA_HISTORY set sequence = old.sequence where id = old.id;
+    end if;
+    return null;
+end $links$;

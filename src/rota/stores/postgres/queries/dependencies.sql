@@ -177,9 +177,10 @@ union all
 select sequence, id, ticket from rota_history where {is_halted} and sequence in :names
 
 -- name: set_tickets
--- Set the sequence and ticket of these jobs. `entries` has [sequence, ticket] by job id.
+-- Set the sequence and ticket of these jobs. `entries` has [sequence, ticket] by job id. On the caller's connection it is
+-- cast from text, and without the subqueries it would be parsed again for each job.
 update rota_jobs
-set sequence = {entry_of_job} ->> 0, ticket = ({entry_of_job} ->> 1)::bigint
+set sequence = (select :entries) -> (id::text) ->> 0, ticket = ((select :entries) -> (id::text) ->> 1)::bigint
 where id in :ids
 
 -- name: keep_dropped_outcomes
