@@ -1,4 +1,4 @@
-"""Records of dependencies between jobs, and of the steps within a job."""
+"""Records of dependencies between jobs, of sequences, and of the steps within a job."""
 
 from __future__ import annotations
 
@@ -64,6 +64,47 @@ class Waiting(Struct, frozen=True):
     """The number that failed or were cancelled."""
     open: int
     """The number that have not finished."""
+
+
+class Head(Struct, frozen=True, array_like=True):
+    """The job for which the others of a sequence wait: the one that has halted it, or else its first unfinished job."""
+
+    id: str
+    queue: str
+    task: str
+    state: State
+    attempt: int
+    """The attempts that it has used, including a running one."""
+    due: Micros
+    """If it only waits for `promote` to notice that its predecessor has finished, this is its own due time."""
+
+
+class SequenceBacklog(Struct, frozen=True, array_like=True):
+    """The jobs behind a head. `queue`, `task` and `due` are those of the next job, the one directly behind the head."""
+
+    head: Head
+    jobs: int
+    queue: str
+    task: str
+    due: Micros
+    """The time at which the next job would be due without its sequence."""
+
+
+class SequenceSample(Struct, frozen=True, array_like=True):
+    """The backlogs of some or all of a store's sequences."""
+
+    backlogs: list[SequenceBacklog] = []
+    is_partial: bool = False
+    """Whether other sequences may have a backlog too."""
+
+
+class SequencePosition(Struct, frozen=True, array_like=True):
+    """Where a job is in its sequence."""
+
+    head: str
+    """The id of the head."""
+    ahead: int
+    """The number of jobs before it, including the head."""
 
 
 class KeptOutcome(Struct, frozen=True, gc=False):

@@ -6,7 +6,7 @@ from collections.abc import Container, Mapping
 
 from rota._utils.clock import Micros
 from rota.model import State
-from rota.model.sequences import Head, SequenceBacklog
+from rota.model.workflows import Head, SequenceBacklog
 from rota.rules.queues.pauses import is_paused, last_resume, pause_name
 
 

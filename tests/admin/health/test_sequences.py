@@ -16,7 +16,7 @@ from rota.admin.records import explanation_record, queue_record
 from rota.cli.commands.queues import queues
 from rota.metrics import exposition
 from rota.model import NEVER, State
-from rota.model.sequences import Head
+from rota.model.workflows import Head
 from rota.rules.sequences import is_moving
 from support.app_helpers import claimed, joined
 from support.apps import Clock

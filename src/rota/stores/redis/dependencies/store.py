@@ -9,8 +9,7 @@ from msgspec import msgpack
 
 from rota._utils.clock import Micros
 from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
-from rota.model.sequences import SequencePosition, SequenceSample
-from rota.model.workflows import VERSION_LINK, version_link
+from rota.model.workflows import VERSION_LINK, SequencePosition, SequenceSample, version_link
 from rota.stores.redis.client import MAX_PER_SCRIPT
 from rota.stores.redis.dependencies import links as workflows
 from rota.stores.redis.dependencies.links import read_counters

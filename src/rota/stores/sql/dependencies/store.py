@@ -6,8 +6,7 @@ from collections.abc import Sequence
 
 from rota._utils.clock import Micros
 from rota.model import Count, JobRow, KeptOutcome, Link, State, Waiting
-from rota.model.sequences import Head, SequenceBacklog, SequencePosition, SequenceSample
-from rota.model.workflows import VERSION_LINK
+from rota.model.workflows import VERSION_LINK, Head, SequenceBacklog, SequencePosition, SequenceSample
 from rota.stores.sql import rows
 from rota.stores.sql.feature import MIN_ID, SqlFeature
 from rota.stores.sql.previews import SqlReader

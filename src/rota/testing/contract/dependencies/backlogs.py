@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from rota._utils.clock import SECOND
 from rota.model import NEVER, State, Transition
-from rota.model.sequences import Head, SequenceBacklog, SequencePosition, SequenceSample
+from rota.model.workflows import Head, SequenceBacklog, SequencePosition, SequenceSample
 from rota.stores.base import Store
 from rota.testing.contract.dependencies.helpers import after, settle
 from rota.testing.contract.helpers import MINUTE, NOW, OUTCOMES, finish, having, join, new, put, queued, running
