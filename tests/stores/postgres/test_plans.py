@@ -10,8 +10,10 @@ from collections.abc import Iterator
 from contextlib import closing
 from itertools import islice
 
+import psycopg
 import pytest
 
+from rota import Rota
 from rota._utils.ids import new_id
 from rota.model import ClaimRequest, Completion, Filter, NewJob, State, Succeeded, WorkerRow
 from rota.stores import open_store
@@ -232,3 +234,16 @@ def test_monitoring_reads_no_row_of_an_idle_job(empty: Session) -> None:
     for query in ("retrying", "retrying_of", "version_counts", "signal_waits"):
         assert "rota_jobs_begun" in kept_plan(empty, query), query
     assert "Index Only Scan using rota_jobs_scheduled_counts" in kept_plan(empty, "unfinished_counts")
+
+
+def test_an_ordered_job_does_not_read_all_links_after_a_vacuum_that_saw_none(planner: PostgresServer) -> None:
+    """The statistics then say that the table is empty, so a scan of a whole partial index seems as cheap as a lookup."""
+    with planner.database(tables=True) as url, Rota(url) as app, psycopg.connect(url) as connection:
+        task = app.named("a").using(sequence="s", connection=connection)
+        task.enqueue_many([()] * 2_000)
+        with psycopg.connect(url, autocommit=True) as admin:
+            admin.execute("vacuum analyze rota_links")
+        read = "select pg_stat_get_xact_numscans('rota_links_parent'::regclass)"
+        before = connection.execute(read).fetchall()
+        task.enqueue()
+        assert connection.execute(read).fetchall() == before

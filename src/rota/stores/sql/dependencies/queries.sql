@@ -143,7 +143,7 @@ select job || '', parent || '' from rota_links where job in :ids and n > 0 and s
 -- name: count_waits
 -- Set `waits` to the number of links that each of these jobs must wait for. The jobs have no worker.
 update rota_jobs
-set waits = (select count(*) from rota_links where job = rota_jobs.id and stage <> 'counted' and parent is not null)
+set waits = (select count(*) from rota_links where job = rota_jobs.id and stage <> 'counted' and parent || '' is not null)
 where id in :ids
 
 -- name: begin_waiting
