@@ -52,6 +52,7 @@ ONLY_POSTGRES = {
     "plain_claim",
     "plain_claim_merged",
     "prune_watches",
+    "prune_sequence_locks",
     "shield_jobs",
     "isolation_level",
     "candidates_chosen",

@@ -610,7 +610,7 @@ end $watch$;
 
 -- Enqueues a job in the caller's transaction, with the caller's privileges, and returns its id. Options that are null come from
 -- the task's declaration. Rota does not qualify names in upper case: the search path below finds them.
--- Last changed in migrations/0039_debounce_keys.sql.
+-- Last changed in migrations/0041_sequences_and_limits.sql.
 create function rota_enqueue(
     task text, args jsonb default '{}', queue text default null, priority integer default null, run_at timestamptz default null,
     delay interval default null, key text default null, max_attempts integer default null, key_until text default null
@@ -644,6 +644,9 @@ create function rota_enqueue(
     key := coalesce(key, defaults ->> 'key');
     if defaults ? 'computes_key' and key is null then
         raise invalid_parameter_value using message = 'this task computes its unique key in Python: pass it with key =>';
+    end if;
+    if defaults ? 'sequence' or defaults ? 'computes_sequence' then
+        raise invalid_parameter_value using message = 'this task declares a sequence, which SQL cannot join: enqueue it from Python';
     end if;
     -- The sender's own key_until wins over the task's debounce.
     debounces := defaults ? 'replace' and coalesce(key_until, 'started') = 'started';
