@@ -129,6 +129,7 @@ def test_python_obeys_every_filter(app, which):
         lambda app: app.change_all(Transition.DELETE, where([])),
         lambda app: app.change_all(Transition.DELETE, where(fair=None)),
         lambda app: app.change_all(Transition.DELETE, where(search="tenant:")),
+        lambda app: app.jobs(search="tenant:"),
         lambda app: app.change_all(Transition.DELETE, Search(query=" ")),
         lambda app: app.change_all(Transition.RETRY, where()),
         lambda app: app.stop_workers(None),

@@ -90,6 +90,22 @@ def run(postgres_server: PostgresServer, folder: Path, request: pytest.FixtureRe
         yield lambda program: python(folder, "-c", SET_UP + program, **settings)
 
 
+def test_a_tenants_job_does_not_run_in_the_public_schema(run: Callable[[str], str]) -> None:
+    run("""
+@app.task(name="anote")
+async def anote(label: str) -> None:
+    ran.append((label, "async"))
+
+jobs = [task.using(metadata={"tenant": "acme"}, max_attempts=1).enqueue("lost") for task in (note, anote)]
+for_tenant("public").enqueue("shared")
+assert run_until(1) == [("shared", "public")]
+assert all("would run in the public schema" in job.refresh().reason for job in jobs)
+app.on_start(lambda job: connection.set_schema(job.metadata["tenant"]))
+jobs[0].retry()
+assert run_until(2) == [("lost", "acme")]
+""")
+
+
 @on_both_apps
 def test_a_tenants_calls_are_refused_until_instrument(run: Callable[[str], str]) -> None:
     run("""

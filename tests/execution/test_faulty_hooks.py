@@ -9,7 +9,7 @@ from typing import Any
 
 import pytest
 
-from rota import Abandon, CurrentJob, Rota, Snooze, State
+from rota import Abandon, CurrentJob, Retry, Rota, Snooze, State, current_job
 from support.hook_helpers import around_hooks, sync_and_async_tasks, work
 
 
@@ -111,19 +111,10 @@ def odd_steps() -> dict[str, Sequence[Any]]:
         finally:
             yield
 
-    def never(job: CurrentJob) -> Iterator[None]:
-        if job.attempt < 0:
-            yield
-
-    async def anever(job: CurrentJob) -> AsyncIterator[None]:
-        if job.attempt < 0:
-            yield
-
     return {
         "swallowed the task's ValueError": (swallows, aswallows),
         "raised an error": (replaces, areplaces),
         "yielded a second time": (twice, atwice),
-        "returned without yielding": (never, anever),
     }
 
 
@@ -141,6 +132,40 @@ def test_a_misbehaving_around_hook_is_reported_and_the_task_functions_error_coun
         caplog.clear()
         assert work(here, task) == "failed: bad"
         assert caplog.text.count(what) == 2
+
+
+def test_an_around_hook_that_returns_before_its_yield_fails_the_attempt(here: Rota) -> None:
+    @here.around
+    def unless_suspended(job: CurrentJob) -> Iterator[None]:
+        if job.attempt < 0:
+            yield
+
+    ran = []
+    for task in sync_and_async_tasks(here, lambda: ran.append(True), max_attempts=1):
+        assert "to skip a job, raise Abandon or Snooze" in work(here, task)
+    assert ran == []
+
+
+@pytest.mark.parametrize(
+    ("body", "status", "reason"),
+    [
+        (lambda: 1 / 0, "failed", "no retry can help"),
+        (lambda: Retry(60, "later"), "scheduled", "later"),
+        (lambda: current_job().sleep("nap", 600), "scheduled", None),
+    ],
+    ids=["error", "decision", "wait"],
+)
+def test_an_around_hook_decides_only_about_an_ordinary_error(memory: Rota, body: Any, status: str, reason: str) -> None:
+    @memory.around
+    def give_up(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except Exception as error:
+            raise Abandon("no retry can help") from error
+
+    job = memory.task(name="work")(body).enqueue()
+    memory.drain()
+    assert (job.refresh().status, job.reason) == (status, reason)
 
 
 def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:

@@ -167,6 +167,7 @@ def test_every_zone_follows_every_spelling_of_a_time() -> None:
     ("text", "cause"),
     [
         ("01/02/2030 09:00", "order of day and month"),
+        ("2030-01-31-09-15", "minutes or with an offset"),
         ("2030-02-30 09:00", "day .* range"),
         ("2030-01-31 13:00 am", "hour must be"),
         ("2030-01-31T09.30Z", "not a timestamp"),

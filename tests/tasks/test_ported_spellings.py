@@ -52,19 +52,18 @@ def test_a_form_of_the_typing_standard_makes_the_round_trip(app, kind, value, wr
         task.enqueue(wrong)
 
 
-def test_a_write_to_the_metadata_is_named_and_a_copy_is_an_ordinary_value(app, caplog):
+def test_a_write_to_the_metadata_raises_and_a_copy_is_an_ordinary_value(app):
     @app.task(name="port", keep_result=True)
     def port(tags: dict[str, str] | None = None) -> dict[str, str]:
         if tags is None:
             port.enqueue(current_job().step("tags", lambda: current_job().metadata))
-            assert "is a copy" not in caplog.text
-            current_job().metadata["progress"] = "half"
+            with pytest.raises(TypeError, match=r"dict\(current_job\(\).metadata\)"):
+                current_job().metadata["progress"] = "half"
         return current_job().metadata
 
     job = port.using(metadata={"a": "b"}).enqueue()
     assert [str(each) for each in app.drain()] == ["ran port"] * 2
     assert job.refresh().result() == {"a": "b"}
-    assert "port writes to current_job().metadata, which is a copy, so nothing is stored: report with" in caplog.text
     with fake_job(), pytest.raises(TypeError, match="pass a string"):
         current_job().progress(1, note={"rows": 5})
 

@@ -16,7 +16,6 @@ from rota.codec.values import brief
 from rota.errors import ConfigError
 from rota.model import TRANSITIONS, UNFINISHED, Filter, JobRow, State, Transition
 from rota.model.states import WAITING
-from rota.rules.search import check_terms
 from rota.stores.base import Store
 from rota.stores.previews import previews
 from rota.tasks.redaction.values import Redactor
@@ -80,7 +79,6 @@ def checked(which: Search | Filter) -> Search:
     for name, text in (("search", which.query), ("fair", which.fair), ("text", which.text), ("error", which.error)):
         if text is not None and not text.strip():
             raise ConfigError(f"{name} is empty: pass a value, or omit it to select jobs without that filter")
-    check_terms(which.query or "")
     return which
 
 

@@ -87,7 +87,7 @@ def check_terms(text: str) -> None:
 
     >>> check_terms("ValueError: no such order")
     """
-    found = list(_TERM.finditer(text))
+    found = [] if _LOG_LINE.search(text) else list(_TERM.finditer(text))
     for term, following in zip_longest(found, found[1:]):
         ends_phrase = following is None or following["value"] or following["label"]
         if term["phrase"] in ('""', "''") or (ends_phrase and re.fullmatch(r"[^\W\d][\w.-]*[:=],?", term[0])):

@@ -66,6 +66,8 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
         unordered = re.match(r"\d\d?[/.-]\d\d?[/.-]\d", plain)
         cause = " (the order of day and month is ambiguous)" if unordered else ""
         raise ConfigError(f"{brief(text)} is not a timestamp{cause}: {_EXAMPLE}")
+    if found["offset"] and re.fullmatch(r"\d\d?-\d\d?", plain[found.start("time") : found.end("offset")]):
+        raise ConfigError(f"{brief(text)} may end with minutes or with an offset: {_EXAMPLE}")
     try:
         clock, offset = _padded(found["time"] or "00"), found["offset"] or ""
         moment = datetime.fromisoformat(f"{found['date'].upper()}T{clock}{offset[:1]}{_padded(offset[1:])}")

@@ -22,7 +22,7 @@ from rota.stores.base.dialect import postgres_state
 from rota.stores.lazy import LazyStore
 from rota.stores.sql.transactional import keeps_snapshot_steps
 from rota.stores.transactions import adapter_for
-from rota.stores.transactions.adapter import Watch
+from rota.stores.transactions.adapter import RowChanges, Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
 from rota.stores.transactions.deferred import Deferred
 from rota.stores.transactions.inspection import Aborted, check_not_aborted, is_aborted, release_marker, session_of, set_marker
@@ -93,6 +93,8 @@ class OpenTransaction:
         self._watch = Watch()
         self._abort: Abort | None = None
         self._is_used_late: Callable[[], bool] | None = None
+        self.late_changes: RowChanges | None = None
+        self.is_a_steps = False
         self._connection_id = 0
         self._deferred = AfterCommit(self.name, self._watch, self._check_open)
 
@@ -181,7 +183,7 @@ class OpenTransaction:
                 self._state = _State.FAILED
             self._watch.close()
             if self._state is _State.FAILED:
-                self._is_used_late = None
+                self._is_used_late = self.late_changes = None
             # An unclosed connection keeps its locks, so drop every reference.
             self.value = self._entered = self._connection = self._savepoint_adapter = None
             if self._abort is not None:
@@ -372,6 +374,7 @@ class OpenTransaction:
                     await check_not_aborted(self.value, blocking=connection.blocking)
             self._log_guarantee()
             self._is_used_late = self._watch.late_use()
+            self.late_changes = self._watch.late_changes()
             if record is not None:
                 await record.before_commit(blocking=blocking, joins=self.joins)
                 if self.joins and connection is not None and self._store is not None:

@@ -348,18 +348,46 @@ def test_flask_sqlalchemy_is_checked_on_the_bind_that_a_step_uses(apart, ending,
 
 
 @pytest.mark.slow
-def test_a_read_in_an_explicit_sqlite_transaction_is_no_write_of_flask_sqlalchemy(memory):
+@pytest.mark.parametrize(("query", "status"), [("select * from rows", "succeeded"), ("insert into rows values (2)", "failed")])
+def test_only_a_write_in_an_explicit_sqlite_transaction_counts_for_flask_sqlalchemy(memory, query, status):
     web = Flask("shop")
     web.config["SQLALCHEMY_DATABASE_URI"] = "sqlite://"
     db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"connect_args": {"isolation_level": None}})
     memory.wrap_jobs(web.app_context, rolls_back=False)
 
-    def read() -> None:
+    def run() -> None:
+        db.session.connection().exec_driver_sql("create table rows (n)")
+        db.session.connection().exec_driver_sql("insert into rows values (1)")
+        db.session.commit()
         db.session.connection().exec_driver_sql("begin")
+        db.session.connection().exec_driver_sql(query).close()
 
-    job = memory.task(name="read")(lambda: current_job().step("read", read)).enqueue()
+    job = memory.task(name="run")(lambda: current_job().step("run", run)).enqueue()
     memory.drain()
-    assert job.refresh().status == "succeeded"
+    assert job.refresh().status == status
+
+
+@pytest.mark.parametrize(("then", "status"), [("read", "succeeded"), ("change", "failed"), ("merge", "succeeded")])
+def test_a_column_that_is_changed_after_its_steps_commit_fails_the_job_unless_it_is_saved(apart, then, status):
+    session = apart.sessions()
+
+    @apart.app.transaction
+    def db():
+        with session.begin() if then == "read" else apart.sessions.begin() as own:
+            yield session if then == "read" else own
+
+    def task() -> None:
+        event = Event(name="paid")
+        current_job().step("pay", lambda: db.get().add(event))
+        if then == "read":
+            assert event.name == "paid"
+        else:
+            event.name = "shipped"
+        if then == "merge":
+            current_job().step("ship", lambda: db.get().merge(event) and None)
+
+    with session:
+        assert apart.run(task)[0] == status
 
 
 @pytest.mark.parametrize("is_foreign", ["extension", "session"])

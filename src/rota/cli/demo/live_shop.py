@@ -94,8 +94,7 @@ def declare_tasks(app: Rota) -> None:
     def build_report(tenant: str, pages: int) -> None:
         job = current_job()
         for page in range(pages):
-            if job.should_stop:
-                return
+            job.raise_if_stopping()
             job.progress(page, pages, "pages")
             log.info("rendering page %d of %d for %s", page + 1, pages, tenant)
             time.sleep(0.25)

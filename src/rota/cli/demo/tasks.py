@@ -46,8 +46,7 @@ def build_report(month: str, steps: int) -> None:
     job = current_job()
     with recorded():
         for step in range(steps):
-            if job.should_stop:
-                return
+            job.raise_if_stopping()
             job.progress(step, steps, month)
             time.sleep(0.1)
         job.progress(steps, steps, month)

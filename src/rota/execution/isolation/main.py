@@ -15,7 +15,7 @@ from functools import partial
 from types import FrameType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from rota._utils import sentry_scope
+from rota._utils import sentry_scope, worker_process
 from rota._utils.alarm import raise_from_handler
 from rota._utils.clock import Micros, monotonic
 from rota._utils.contexts import inherited, mutable
@@ -134,10 +134,13 @@ class _ForwardingAttempt(Attempt):
     def note_signal(self) -> None:
         self.signalled_at = monotonic()
 
-    def must_stop(self) -> bool:
+    def look_for_stop(self) -> None:
         # Until `claim_end`, the worker sends only requests to stop, which `serve` discards afterwards.
-        if self.ended is None and not self.ending_until and self._pipe.poll(0):
+        if self.stop is None and self.ended is None and not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
+
+    def must_stop(self) -> bool:
+        self.look_for_stop()
         return super().must_stop()
 
     def _stop_expected_by(self, error: BaseException) -> float:
@@ -273,6 +276,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
         install_handler(number, _note_signal)
     raise_on_stop(signal.SIGTERM, Terminated)
     lead_tree()
+    worker_process.is_dedicated = True
     task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once

@@ -14,6 +14,9 @@ from rota.stores.transactions.sqlite import LEGACY_CONTROL, autocommit_mode
 if TYPE_CHECKING:
     from sqlalchemy import Connection
 
+_CHANGES = "rota.total_changes"
+"""The key under which a SQLite connection has the number of rows that it had changed before its transaction."""
+
 
 def rollback_refusal(run: Run, step: str) -> str | None:
     """Return why a step may not begin here, if something may roll back its writes after it is saved."""
@@ -48,13 +51,19 @@ def _flask_session_has_writes() -> bool:
     if (library := imported_module("flask_sqlalchemy", "SQLAlchemy")) is None:
         return False
     from flask import current_app, has_app_context
+    from sqlalchemy import event
     from sqlalchemy.orm import scoped_session
 
     from rota.stores.transactions.sqlalchemy import connections_of
 
     db = current_app.extensions.get("sqlalchemy") if has_app_context() else None
     # Other libraries register under the same name, and tests replace the session.
-    if not (isinstance(db, library.SQLAlchemy) and isinstance(db.session, scoped_session) and db.session.registry.has()):
+    if not (isinstance(db, library.SQLAlchemy) and isinstance(db.session, scoped_session)):
+        return False
+    for engine in db.engines.values():
+        if engine.dialect.name == "sqlite" and not event.contains(engine, "begin", _note_changes):
+            event.listen(engine, "begin", _note_changes)
+    if not db.session.registry.has():
         return False
     session = db.session()
     if session.new or session.deleted or any(map(session.is_modified, session.dirty)):
@@ -62,6 +71,11 @@ def _flask_session_has_writes() -> bool:
     if not (session.in_transaction() and session.is_active):
         return False
     return any(map(_has_flushed, connections_of(session.get_transaction())))
+
+
+def _note_changes(connection: Connection) -> None:
+    driver: Any = connection.connection.driver_connection
+    connection.info[_CHANGES] = driver.total_changes
 
 
 def _has_flushed(connection: Connection) -> bool:
@@ -72,5 +86,7 @@ def _has_flushed(connection: Connection) -> bool:
     if activity is Activity.OPEN and connection.dialect.name == "sqlite":
         # Only in its default mode does Python's SQLite driver open a transaction just for a write.
         driver: Any = connection.connection.driver_connection
-        return driver.isolation_level is not None and autocommit_mode(driver) == LEGACY_CONTROL
+        if driver.isolation_level is not None and autocommit_mode(driver) == LEGACY_CONTROL:
+            return True
+        return bool(driver.total_changes != connection.info.setdefault(_CHANGES, driver.total_changes))
     return activity is Activity.WRITTEN

@@ -450,12 +450,12 @@ def _what_ends_it(
     if task is None:
         how = (
             "An async task ends at its next await, and one with isolated=True is killed. "
-            "Any other runs until it returns or checks should_stop, or until its timeout if it has one."
+            "Any other runs until it returns or calls raise_if_stopping, or until its timeout if it has one."
         )
     elif task.is_coroutine:
         how = "It gets CancelledError at its next await. It runs on if it catches that error or blocks the event loop."
     else:
-        how = "A thread cannot be stopped, so it runs until the task returns or checks should_stop."
+        how = "A thread cannot be stopped, so it runs until the task returns or calls raise_if_stopping."
     if (timeout := timeout_of(job, task)) is not None and job.claimed_at is not None:
         limit = f"Its timeout of {rough_duration(timeout)} ends the attempt at {format_time(job.claimed_at + timeout)}."
     else:

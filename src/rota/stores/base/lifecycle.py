@@ -22,6 +22,10 @@ class Lifecycle(Capable, Protocol):
         Idempotent. Every other operation calls it if necessary.
         """
 
+    def check_keeps_jobs(self) -> None:
+        """Raise `ConfigError` if the server is set to delete jobs. Rota calls this before it enqueues, until a call passes."""
+        return
+
     @abstractmethod
     def close(self) -> None:
         """Release all connections. The store can be opened again."""

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 
 from msgspec.structs import replace
 
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreUnavailable
 from rota.model import StoreHealth, StoreWarning
 from rota.stores.redis import migrate, repair
 from rota.stores.redis.client import Client
@@ -17,7 +17,7 @@ _MEMORY_WARNING = 0.9
 """The fraction of `maxmemory` in use at which a warning is reported."""
 
 
-def report(client: Client) -> StoreHealth:
+def report(client: Client, allows_eviction: bool) -> StoreHealth:
     jobs = client.send(b"ZCARD", client.key("all"))  # first, since only a command with a key is redirected to the right node
     time = client.send(b"TIME")
     assert isinstance(time, list)
@@ -38,21 +38,40 @@ def report(client: Client) -> StoreHealth:
     now = int(time[0]) * 1_000_000 + int(time[1])
     lock = transfer.current_lock(client)
     lost_keys_message = repair.warning(client, now)
-    warnings = ({StoreWarning.LOST_KEYS: lost_keys_message} if lost_keys_message else {}) | _warnings(client, info)
+    warnings = ({StoreWarning.LOST_KEYS: lost_keys_message} if lost_keys_message else {}) | _warnings(
+        client, info, allows_eviction
+    )
     health = StoreHealth.named(now, warnings, facts)
     return health if lock is None else replace(health, warnings=[lock.words, *health.warnings])
 
 
-def _warnings(client: Client, info: Mapping[str, str]) -> dict[StoreWarning, str]:
+def why_evicts(client: Client) -> str | None:
+    """Return the problem and its remedy, if the server is known to delete jobs when its memory is full."""
+    try:
+        info = _info(client)
+    except StoreUnavailable:
+        raise
+    except StoreError:  # the user may not run INFO
+        return None
+    return _eviction(info) if int(info.get("maxmemory", 0)) else None
+
+
+def _eviction(info: Mapping[str, str]) -> str | None:
+    # The volatile policies evict only keys that expire, and no job's key does. Values stored for Celery can expire, but the
+    # memory warning appears before the server evicts one.
+    if not (policy := info.get("maxmemory_policy", "")).startswith("allkeys-"):
+        return None
+    return (
+        f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so that "
+        "new jobs are rejected instead, or accept the loss with allow_eviction=true in the URL"
+    )
+
+
+def _warnings(client: Client, info: Mapping[str, str], allows_eviction: bool) -> dict[StoreWarning, str]:
     warnings = {}
-    policy, maxmemory = info.get("maxmemory_policy", "noeviction"), int(info.get("maxmemory", 0))
-    # The volatile policies need no warning, because they evict only keys that expire, and no job's key does. Values stored for
-    # Celery can expire, but the memory warning appears before the server evicts one.
-    if policy != "noeviction" and not policy.startswith("volatile-"):
-        warnings[StoreWarning.EVICTION] = (
-            f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so "
-            "that new jobs are rejected instead"
-        )
+    maxmemory = int(info.get("maxmemory", 0))
+    if problem := _eviction(info):
+        warnings[StoreWarning.EVICTS_JOBS if maxmemory and not allows_eviction else StoreWarning.EVICTION] = problem
     if maxmemory and (used := int(info.get("used_memory", 0))) >= maxmemory * _MEMORY_WARNING:
         warnings[StoreWarning.MEMORY] = (
             f"{used / maxmemory:.0%} of the server's memory limit of {maxmemory} bytes is in use, and new jobs are rejected "

@@ -24,7 +24,7 @@ _SENTINEL_PORT = 26379
 _MAX_PORT = 65_535
 
 _TLS = ("ssl_ca_certs", "ssl_ca_path", "ssl_certfile", "ssl_keyfile", "ssl_cert_reqs", "ssl_check_hostname")
-_PARAMETERS = ("prefix", "db", "sentinel_username", "sentinel_password")
+_PARAMETERS = ("prefix", "allow_eviction", "db", "sentinel_username", "sentinel_password")
 _TLS_SCHEMES = ("rediss", "valkeys")
 _CERT_REQS = ("none", "optional", "required")
 _KEYWORDS = ("migrate", "max_size", "connect_timeout", "reply_timeout", "timeout")
@@ -61,6 +61,7 @@ class Address(Struct, frozen=True):
     prefix: str | None
     password_function: Password | None = None
     cluster: bool = False
+    allow_eviction: bool = False
 
     def current_password(self) -> str | None:
         """Return the password for a new connection."""
@@ -125,7 +126,14 @@ def read_url(url: str) -> Address:
         sentinel=sentinel,
         prefix=query.get("prefix"),
         cluster=cluster,
+        allow_eviction=_is_true("allow_eviction", query.get("allow_eviction", "false")),
     )
+
+
+def _is_true(name: str, value: str) -> bool:
+    if value.lower() not in ("true", "false"):
+        raise ConfigError(f"{name}={value!r} in the URL is invalid: write true or false")
+    return value.lower() == "true"
 
 
 def _has_misplaced_password(found: re.Match[str]) -> bool:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from contextlib import ExitStack, suppress
 from enum import Enum, auto
-from typing import TYPE_CHECKING, Any, NoReturn, Protocol, TypeVar, runtime_checkable
+from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
 from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps, WrongDatabase
@@ -133,6 +133,13 @@ class Deferring(TwoWayAdapter):
         raise NotImplementedError
 
 
+class RowChanges(NamedTuple):
+    written: set[object]
+    """The identities of the rows whose objects the transaction has changed."""
+    unsaved: Callable[[], set[object]]
+    """Returns those of its objects with a column that was changed since the commit."""
+
+
 class Watch:
     """Observes the transaction of an `@app.transaction`. Only `abort` does I/O.
 
@@ -175,6 +182,10 @@ class Watch:
     def has_other_connections(self) -> bool:
         """Return whether the transaction includes further connections, which commit first."""
         return False
+
+    def late_changes(self) -> RowChanges | None:
+        """Like `late_use`, for the columns of an ORM's objects."""
+        return None
 
     def late_use(self) -> Callable[[], bool]:
         """Return a function that reports whether the job's code used the connection after the commit without committing again.

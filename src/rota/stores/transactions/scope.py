@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
@@ -13,6 +14,8 @@ from rota.errors import ConfigError
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
 
+log = logging.getLogger("rota")
+
 _scopes: ContextVar[tuple[ConnectionScope, ...]] = ContextVar("rota_scopes", default=())
 
 
@@ -23,12 +26,12 @@ class ConnectionScope:
     `owner` identifies the app.
     """
 
-    __slots__ = ("_open", "connection", "loop", "owner")
+    __slots__ = ("_is_used", "_open", "connection", "loop", "owner")
 
     def __init__(self, owner: object, connection: object) -> None:
         self.owner = owner
         self.connection = connection
-        self._open = False
+        self._open = self._is_used = False
         self.loop: AbstractEventLoop | None = None
 
     def __enter__(self) -> None:
@@ -40,6 +43,11 @@ class ConnectionScope:
 
     def __exit__(self, *_: object) -> None:
         self._open = False  # also works if the exit runs in another context, as in frameworks' generator dependencies
+        if not self._is_used and self not in _scopes.get():
+            log.error(
+                "app.within() ended in another context than it began in, so jobs that were enqueued meanwhile have not joined "
+                "its transaction: in FastAPI, enter it in an async dependency or in the route"
+            )
         _scopes.set(tuple(scope for scope in _scopes.get() if scope is not self))
 
     async def __aenter__(self) -> None:
@@ -53,6 +61,7 @@ class ConnectionScope:
         """Return this owner's innermost open scope in the current context."""
         for scope in _scopes.get()[::-1]:  # runs on every enqueue, usually with no scopes
             if scope.owner is owner and scope._open:
+                scope._is_used = True
                 return scope
         return None
 

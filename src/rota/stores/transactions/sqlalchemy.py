@@ -19,7 +19,7 @@ from rota._introspection.private_parts import require
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
-from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed, in_utf8
+from rota.stores.transactions.adapter import Activity, Refuse, RowChanges, Watch, cache_key, execute_steps, if_needed, in_utf8
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.disconnect import disconnect, is_from, return_to_pool, uses_libpq
 from rota.stores.transactions.inspection import Aborted
@@ -273,6 +273,10 @@ class _Watch(Watch):
             self._ended_by_statement = True
 
 
+def _has_changed_column(state: Any) -> bool:
+    return state.modified and any(state.attrs[each.key].history.has_changes() for each in state.mapper.column_attrs)
+
+
 class _SessionWatch(Watch):
     """Follows the session's own transaction, which in a test may be a savepoint of the connection's."""
 
@@ -285,6 +289,8 @@ class _SessionWatch(Watch):
         """The transactions and savepoints that the session has committed."""
         event.listen(session, "before_commit", self._committing)
         event.listen(session, "after_commit", self._note_commit)
+        self._written: set[object] = set()
+        event.listen(session, "after_flush", self._note_flush)
         if self.transaction is not None:
             self.transaction.before_commit = self._commit_others
 
@@ -319,6 +325,14 @@ class _SessionWatch(Watch):
         objects: list[Any] = list(session)
         return lambda: session.in_transaction() or any(inspect(each).modified for each in objects)
 
+    def late_changes(self) -> RowChanges:
+        assert self._session is not None
+        objects: list[Any] = list(self._session)
+        return RowChanges(self._written, lambda: {state.key for state in map(inspect, objects) if _has_changed_column(state)})
+
+    def _note_flush(self, session: Session, _context: object) -> None:
+        self._written.update(inspect(each).key for each in session.dirty)
+
     def guard_cancel(self, undo: ExitStack) -> None:
         assert self._session is not None
 
@@ -347,6 +361,7 @@ class _SessionWatch(Watch):
         if (session := self._session) is not None:
             event.remove(session, "before_commit", self._committing)
             event.remove(session, "after_commit", self._note_commit)
+            event.remove(session, "after_flush", self._note_flush)
         self._of_connection.close()
         self._session = None
         self._root = None

@@ -18,7 +18,7 @@ from rota.tasks.current_job import running_job
 declaration_watchers: list[Callable[[Any, Any, bool], None]] = []
 """Called after any app of this process has registered a task or a resource: with both, and whether it replaces a task."""
 in_request: ContextVar[bool] = ContextVar("rota_in_request", default=False)
-"""Whether Django is handling a request. Under ASGI, the view may not get the value."""
+"""Whether Django, or an application with `Rota.lifespan`, is handling a request. An async Django view may not get the value."""
 
 
 class Origin(Struct, frozen=True, eq=False):
@@ -65,7 +65,7 @@ def is_run_time(caller: FrameType, store_is_open: bool) -> bool:
 
 
 def check_may_schedule(task: str) -> None:
-    """Raise `ConfigError` in a job, or in a request of Django or Flask. A module that one of them imports may declare."""
+    """Raise `ConfigError` in a job, or in a web request. A module that one of them imports may declare."""
     flask = imported_module("flask", "has_request_context")
     if running_job() is not None:
         where = "a job"

@@ -33,6 +33,10 @@ class Surroundings:
         """Provide the function with which this thread runs the job's async hooks."""
         return nullcontext(run)
 
+    def check_start(self, job: CurrentJob) -> Coroutine[Any, Any, None] | None:
+        """Raise if the task must not run in the state that its hooks have left. An async task awaits the result, if any."""
+        return None
+
     def thread_ends(self) -> None:
         """Close what jobs and hooks have left open in this thread, which is one of a worker's and is about to end."""
 

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING, Any
 
 from rota.errors import StoreError, StoreUnavailable
 from rota.tasks.app_protocol import App
+from rota.tasks.declaration.origin import in_request
 from rota.tasks.resources.shared_loop import sharing_loop
 from rota.worker.embedded.worker import EmbeddedWorker, run_in_thread
 
@@ -49,6 +50,9 @@ class Lifespan:
                 await stack.enter_async_context(self._make())
             elif not self._app.eager:
                 await run_in_thread(self._open, _noop)
+            if (inner := getattr(application, "middleware_stack", None)) is not None:  # Starlette's, which gets each request
+                application.middleware_stack = partial(_serve_request, inner)
+                stack.callback(setattr, application, "middleware_stack", inner)
             yield state
 
     def asgi(self, application: ASGI) -> ASGI:
@@ -58,7 +62,7 @@ class Lifespan:
             if scope["type"] == "lifespan":
                 await self._serve(application, scope, receive, send)
             else:
-                await application(scope, receive, send)
+                await _serve_request(application, scope, receive, send)
 
         return serve
 
@@ -87,6 +91,14 @@ class Lifespan:
             await send({"type": f"lifespan.{stage}.failed", "message": f"{type(error).__name__}: {error}"})
             raise
         await send({"type": "lifespan.shutdown.complete"})
+
+
+async def _serve_request(application: ASGI, scope: Message, receive: Receive, send: Send) -> None:
+    token = in_request.set(scope["type"] != "lifespan")
+    try:
+        await application(scope, receive, send)
+    finally:
+        in_request.reset(token)
 
 
 @asynccontextmanager

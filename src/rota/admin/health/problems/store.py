@@ -8,9 +8,10 @@ from collections.abc import Sequence
 from rota.admin.health.problems.kinds import Problem, ProblemKind, Severity
 from rota.model import FINAL, Count, JobRow, StoreWarning, TransferLock
 
-_STORE_OUTAGES = frozenset(
-    {StoreWarning.DISK_FULL, StoreWarning.MEMORY_FULL, StoreWarning.READ_ONLY, StoreWarning.REPLICA, StoreWarning.LOST_KEYS}
-)
+_STORE_OUTAGES = frozenset({
+    StoreWarning.DISK_FULL, StoreWarning.MEMORY_FULL, StoreWarning.READ_ONLY, StoreWarning.REPLICA, StoreWarning.LOST_KEYS,
+    StoreWarning.EVICTS_JOBS,
+})  # fmt: skip
 """The warnings of a store that refuses writes or has lost jobs. The others describe a risk."""
 
 

@@ -1,0 +1,43 @@
+"""The mistakes of a FastAPI request that would lose a schedule or a transaction."""
+
+import sqlite3
+from contextlib import closing
+
+import pytest
+from fastapi import Depends, FastAPI
+from starlette.testclient import TestClient
+
+from rota import ConfigError, Rota
+
+pytestmark = pytest.mark.slow
+
+
+def test_a_route_cannot_declare_a_schedule_but_other_code_can():
+    app = Rota("memory://")
+    digest = app.task(name="digest")(lambda: None)
+    web = FastAPI(lifespan=app.lifespan())
+    web.post("/")(lambda: digest.schedule("@daily"))
+    with TestClient(web) as client:
+        with pytest.raises(ConfigError, match="declared in a request"):
+            client.post("/")
+        digest.schedule("@daily")
+
+
+@pytest.mark.parametrize("is_async", [False, True])
+def test_only_an_async_dependency_gives_a_route_its_transaction(tmp_path, caplog, is_async):
+    def transaction():
+        with app.within(db):
+            yield
+
+    async def atransaction():
+        async with app.within(db):
+            yield
+
+    path = tmp_path / "jobs.db"
+    with Rota(f"sqlite:///{path}") as app, closing(sqlite3.connect(path, check_same_thread=False)) as db:
+        app.migrate()
+        web = FastAPI()
+        web.post("/", dependencies=[Depends(atransaction if is_async else transaction)])(lambda: app.send("ship").id)
+        TestClient(web).post("/")
+        db.rollback()
+        assert (len(app.jobs()), "in an async dependency" in caplog.text) == ((0, False) if is_async else (1, True))
