@@ -269,6 +269,22 @@ SECTIONS = (
         compared=(Figure("Chain of 100", "chain", "{:,.0f} ms"), Figure("Fan-in of 1,000", "fan-in", "{:,.0f} ms")),
     ),
     Section(
+        "Sequences",
+        "One worker runs a backlog of 20,000 sequences of five jobs, and then one sequence of 50,000 jobs.\n"
+        "Procrastinate's jobs have a `lock` instead. The jobs are enqueued in transactions of 1,000.\n"
+        "A run is measured for four seconds from its first job, before PostgreSQL has vacuumed what the enqueues left.\n"
+        "CPU time is that of the worker and the server.",
+        "sequences",
+        compared=(
+            Figure("20,000 sequences: enqueues per second", "many sequences enqueue"),
+            Figure("20,000 sequences: jobs per second", "many sequences"),
+            Figure("20,000 sequences: CPU time per job", "many sequences cpu", MILLISECONDS),
+            Figure("One sequence: enqueues per second", "one sequence enqueue"),
+            Figure("One sequence: jobs per second", "one sequence", "{:,.1f}"),
+            Figure("One sequence: CPU time per job", "one sequence cpu", MILLISECONDS),
+        ),
+    ),
+    Section(
         "Rate limits",
         "Two workers drain a backlog. *Share* is the part of the rate reached over three seconds' quota, or six seconds.\n"
         "*Most* is the most starts in any sliding second, taken at the task's first line.\n"

@@ -49,6 +49,14 @@ def bulk(n: int) -> None:
     opened(lambda: script.aall_at_once(fill, n))
 
 
+def fill_sequences(sequences: int, length: int) -> None:
+    async def fill() -> None:
+        for block in script.sequence_blocks(sequences, length):
+            await app.job_manager.batch_defer_jobs_async([noop.configure(lock=name).make_new_job() for name in block])
+
+    opened(fill)
+
+
 def ping(n: int) -> None:
     opened(lambda: script.aping(lambda sent: stamped.defer_async(sent=sent), n))
 

@@ -56,6 +56,13 @@ def setup() -> None:
     app.store.open()
 
 
+def fill_sequences(sequences: int, length: int) -> None:
+    for block in script.sequence_blocks(sequences, length):
+        with app.together():
+            for name in block:
+                noop.using(sequence=name).enqueue()
+
+
 def enqueue(n: int) -> None:
     script.one_by_one(noop.enqueue, n)
 

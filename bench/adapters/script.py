@@ -94,6 +94,15 @@ async def aall_at_once(send: Callable[[int], Awaitable[object]], n: int) -> None
     answer(start=start, end=time.monotonic_ns(), jobs=n)
 
 
+def sequence_blocks(sequences: int, length: int) -> Iterator[list[str]]:
+    """Yield the sequence of each job, in blocks for one transaction each, and time the caller. The sequences take turns."""
+    names = [f"endpoint:{number}" for number in range(sequences)] * length
+    start = time.monotonic_ns()
+    for at in range(0, len(names), 1_000):
+        yield names[at : at + 1_000]
+    answer(start=start, end=time.monotonic_ns(), jobs=len(names))
+
+
 def pauses(n: int) -> list[float]:
     """Seconds between single jobs: random, so that no poll falls into step with them, and the same for every contender."""
     rng = random.Random(7)
