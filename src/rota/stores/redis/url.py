@@ -24,7 +24,7 @@ _SENTINEL_PORT = 26379
 _MAX_PORT = 65_535
 
 _TLS = ("ssl_ca_certs", "ssl_ca_path", "ssl_certfile", "ssl_keyfile", "ssl_cert_reqs", "ssl_check_hostname")
-_PARAMETERS = ("prefix", "allow_eviction", "db", "sentinel_username", "sentinel_password")
+_PARAMETERS = ("prefix", "db", "allow_eviction", "sentinel_username", "sentinel_password")
 _TLS_SCHEMES = ("rediss", "valkeys")
 _CERT_REQS = ("none", "optional", "required")
 _KEYWORDS = ("migrate", "max_size", "connect_timeout", "reply_timeout", "timeout")
