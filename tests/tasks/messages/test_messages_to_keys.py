@@ -122,7 +122,7 @@ def test_an_unread_message_to_a_job_gets_a_warning(app, caplog):
 
 
 @pytest.mark.parametrize("step", ["running", "just created", "cancelled", "awaited"])
-def test_an_async_step_that_is_not_awaited_fails_the_job(app, step):
+def test_an_async_step_that_is_not_awaited_gets_a_warning(app, caplog, step):
     began = []
 
     @app.task
@@ -144,9 +144,10 @@ def test_an_async_step_that_is_not_awaited_fails_the_job(app, step):
 
     job = order.enqueue()
     app.drain()
-    is_forgotten = step in ("running", "just created")
-    assert (job.refresh().status, bool(began)) == ("failed" if is_forgotten else "succeeded", step != "just created")
-    assert ("without waiting for the step 'mail'" in (job.reason or "")) is is_forgotten
+    expected = [True] * (step in ("running", "just created"))
+    assert (job.refresh().status, bool(began)) == ("succeeded", step != "just created")
+    assert ["without waiting for the step 'mail'" in each for each in warnings(job)] == expected
+    assert ["'mail'" in each for each in logged(caplog)] == expected
 
 
 def test_a_step_in_a_thread_that_is_not_joined_gets_a_warning(app):
