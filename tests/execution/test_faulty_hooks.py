@@ -168,6 +168,19 @@ def test_an_around_hook_decides_only_about_an_ordinary_error(memory: Rota, body:
     assert (job.refresh().status, job.reason) == (status, reason)
 
 
+def test_an_around_hook_does_not_repeat_a_task_that_runs_at_most_once(memory: Rota) -> None:
+    @memory.around
+    def try_later(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except ZeroDivisionError:
+            raise Snooze(60) from None
+
+    job = memory.task(name="charge", at_most_once=True)(lambda: 1 / 0).enqueue()
+    memory.drain()
+    assert job.refresh().status == "failed"
+
+
 def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:
     @memory.on_start
     def start(job: CurrentJob) -> None:

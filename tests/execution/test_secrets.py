@@ -130,6 +130,8 @@ def test_hooks_the_policy_and_log_handlers_know_the_exception(app, caplog):
     [record] = caplog.records
     kind, error, _ = record.exc_info
     assert (kind, isinstance(error, RefusedError), error.status, str(error)) == (RefusedError, True, 401, "401 for [redacted]")
+    assert error.__cause__.exceptions[0].args == ("[redacted]",)
+    assert KEY not in repr(vars(error)) + repr(error.__cause__.args)
     assert "KeyError: '[redacted]'" in (printed := "".join(traceback.format_exception(error)))
     assert KEY not in printed
     assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for 737")

@@ -1,5 +1,6 @@
 """What people write after a move from another queue works, or the error names the cause."""
 
+import dataclasses
 import enum
 import functools
 import logging
@@ -59,6 +60,7 @@ def test_a_write_to_the_metadata_raises_and_a_copy_is_an_ordinary_value(app):
             port.enqueue(current_job().step("tags", lambda: current_job().metadata))
             with pytest.raises(TypeError, match=r"dict\(current_job\(\).metadata\)"):
                 current_job().metadata["progress"] = "half"
+            dataclasses.asdict(dataclasses.make_dataclass("Audit", ["tags"])(current_job().metadata))["tags"]["copy"] = "yes"
         return current_job().metadata
 
     job = port.using(metadata={"a": "b"}).enqueue()

@@ -47,8 +47,10 @@ def _masked(error: BaseException, mask: Callable[[str], str]) -> BaseException:
 
 
 class _StandIn(Exception):
+    __slots__ = ("_mask", "_original")  # a formatter may print `vars`
+
     def __init__(self, original: BaseException, mask: Callable[[str], str]) -> None:
-        super().__init__(mask(message_of(original)))
+        super().__init__(*(_masked_value(each, mask) for each in original.args))
         self._original = original
         self._mask = mask
         self.__traceback__ = original.__traceback__
@@ -60,8 +62,17 @@ class _StandIn(Exception):
         value = getattr(self._original, name)
         return self._mask(value) if isinstance(value, str) else value
 
+    def __str__(self) -> str:
+        return self._mask(message_of(self._original))
+
     def __reduce__(self) -> tuple[Any, ...]:
-        return Exception, self.args
+        return Exception, (str(self),)
+
+
+def _masked_value(value: object, mask: Callable[[str], str]) -> object:
+    """Return the value, or its masked text if it quotes a secret."""
+    texts = [value] if isinstance(value, str) else [repr(value), str(value)]
+    return next((masked for text in texts if (masked := mask(text)) != text), value)
 
 
 @lru_cache(256)
