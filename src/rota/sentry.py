@@ -53,6 +53,8 @@ def instrument(app: Rota) -> None:
     A job that fails for good becomes one event, named after its task, in the trace of the request that enqueued it. The event
     has what the task told Sentry, and none of its secret arguments. A second call logs a warning and changes nothing.
 
+    If a batch's call raises, its jobs share one event.
+
     >>> from rota import Rota
     >>> instrument(Rota("memory://"))
     """

@@ -69,6 +69,11 @@ def instrument(
     - `name_by_task`: name spans after the task instead of the queue.
     - `baggage`: store the caller's baggage with the job, and restore it for the task function.
 
+    Isolated processes export after each attempt, because they may be killed later. That takes up to 0.5 seconds of the task's
+    timeout.
+
+    The propagator's fields, such as `traceparent`, take part of the job's metadata.
+
     A second call for the same app logs a warning and changes nothing.
 
     >>> from rota import Rota

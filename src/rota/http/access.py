@@ -37,6 +37,15 @@ class Grant:
     - `options`: the only options that a call may pass. A restricted grant allows `metadata` only if it is listed here.
     - `shared`: those of `"key"`, `"sequence"`, `"fair"` and `"after"` that may name the work of others all the same.
 
+    With `shared=["key"]`, a caller can replace the jobs of your own code, or take a key before your code does.
+
+    With a grant for some tasks, the jobs of others are not found, a list needs `task`, and `monitor` and `followers` are
+    refused. `own=True` does not cover the jobs that the user's jobs enqueue, and refuses `monitor` and `followers`. On Redis,
+    the last page of its list reads through all older jobs. With `arguments`, a task without a parameter of that name gets 403.
+
+    Without `read` or `list`, a response has empty values for a job's context, progress and outcome, and for the arguments of a
+    job that someone else enqueued.
+
     >>> Grant("shop", actions=["enqueue", "read"], tasks=["resize"]).allows("cancel", "resize")
     False
     """

@@ -45,6 +45,11 @@ class Links:
     - `secret`: at least 32 random characters. Of a list, the first signs and all are accepted.
     - `url`: where the API is served or mounted.
 
+    A link shows the job's `id`, `status`, `attempt`, `progress`, `result`, `created_at`, `started_at` and `finished_at`, and
+    the items of all its streams. A signal link shows neither its result nor its streams.
+
+    To rotate secrets, pass a list. Removing a secret from the API revokes its links.
+
     >>> from rota import Rota
     >>> links = Links("only an example: use secrets.token_urlsafe()", url="https://example.com/api")
     >>> with Rota("memory://") as app:

@@ -162,6 +162,9 @@ class Mailer:
 
         Raises `MessageRefused` for an invalid message, before contacting the server. If no recipient was accepted, raises
         `DeliveryFailed` for a permanent failure and `DeliveryPutOff` for a temporary one.
+
+        Names, subjects and domains may use any script, but a non-ASCII local part needs a server with SMTPUTF8. Bcc recipients
+        appear in no header. A message with Resent-To, Resent-Cc or Resent-Bcc goes only to those addresses.
         """
         check_may_write("sends mail")
         return _require_accepted(self._transport.send(self.letter(message)))
@@ -196,6 +199,9 @@ class Mailer:
 
     def letter(self, message: EmailMessage | RenderedMessage) -> RenderedMessage:
         """Validate the message and render it as it would be sent, without modifying it. Raises `MessageRefused`.
+
+        For DKIM, sign the rendered message's `wire()`, prepend the signature to its `content` with `msgspec.structs.replace`,
+        and deliver the result.
 
         >>> from rota import Rota
         >>> from rota.mail import compose

@@ -31,7 +31,17 @@ class Finding(NamedTuple):
 
 @like_dataclass
 class RehearsedJob(Struct, frozen=True):
-    """An unfinished job, and what the rehearsed code would make of it."""
+    """An unfinished job, and what the rehearsed code would make of it.
+
+    Its verdict is one of these:
+
+    - `ok`: the job's arguments and saved steps fit.
+    - `warns`: the job would go on with a warning, because its task is not strict. Or the rehearsal refused a write after the
+      last saved step.
+    - `fails`: the job would fail, or the code lacks its task.
+    - `stranded`: the job has a higher version than the task, and would wait for another worker.
+    - `unjudged`: the rehearsal could not find out.
+    """
 
     id: str
     task: str

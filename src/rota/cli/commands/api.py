@@ -42,6 +42,8 @@ def api(
     Requests need the token from ROTA_API_TOKEN, in the header Authorization: Bearer. Signed links need
     their secret in ROTA_API_SECRET; separate several with commas.
 
+    The server writes no access log.
+
     \b
     Examples:
       rota api --app shop.tasks:app

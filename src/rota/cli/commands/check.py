@@ -72,6 +72,9 @@ def check(
 
     With --store, each line starts with a store's name, and a store that is unavailable is a problem.
 
+    With --url and no app, an overdue schedule is reported only while no worker is alive, because the schedule may have been
+    removed from the code.
+
     With --watch, it keeps checking, and sends a message when a problem has lasted and when it ends. That needs the alerts
     extra.
 

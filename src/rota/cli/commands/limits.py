@@ -90,6 +90,8 @@ def set_(ctx: click.Context, name: str, size: str, key: str | None) -> None:
     SIZE is a number such as 5 for a concurrency limit, or a rate such as 10/m for a rate limit. Held jobs are checked against
     the new size immediately. With --key, only that key gets the size, which wins over the size of the whole limit.
 
+    For --key, write a string without quotes, and a tuple as a JSON array.
+
     \b
     Examples:
       rota limits set "concurrency of shop.tasks.build" 5

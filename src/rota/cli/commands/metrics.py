@@ -30,6 +30,8 @@ def metrics(ctx: click.Context, port: int | None, host: str | None, print_rules:
     Metrics are read from the store, so no worker has to be running. The server has no authentication. With --store, every
     series has a store label.
 
+    Without the tasks' code, a scrape reads every key of every limit, so pass --app.
+
     \b
     Examples:
       rota metrics --app shop.tasks:app

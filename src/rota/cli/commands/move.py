@@ -43,6 +43,8 @@ def move(ctx: click.Context, source: str, target: str | None, dry_run: bool, reo
     an error that names the target. If the move is interrupted, run the same command to resume. Finally both stores are compared
     job by job; the exit status is 1 if they differ.
 
+    After a difference, both stores stay locked. Even a dry run creates the target's tables.
+
     \b
     Examples:
       rota move --from sqlite:///jobs.db --to postgresql://shop@localhost/shop --dry-run

@@ -189,6 +189,9 @@ def edit(ctx: click.Context, /, **given: Any) -> None:
 
     ARGS, --json-args and --kwargs together replace all arguments. A new interval counts from the start, or else from now.
 
+    --start and --until may take their zone from --zone; an empty one removes that time. A new --every keeps the zone only if it
+    is whole days and has a start.
+
     \b
     Examples:
       rota schedules edit shop.tasks.digest user-7 --cron '30 7 * * *'

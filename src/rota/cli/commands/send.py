@@ -114,8 +114,12 @@ def send(
     -- before arguments that start with a dash. Numbers keep their digits. With --app, the arguments are validated against the
     task's signature, and 42 is a string if its parameter takes only strings.
 
+    To pass an argument by name, write --kwargs '{"lang": "de"}'. A bare lang=de is passed by position, as that string.
+
     With --from, each row of a file is a job, and its columns are arguments by name. Every row is checked before any is
     enqueued. The other options apply to all rows, and --wait writes each row with its outcome.
+
+    --kwargs adds arguments that no column has. Memory does not grow with the file, unless it is a JSON array.
 
     \b
     Examples:

@@ -238,6 +238,9 @@ def worker(
     With --processes, --max-jobs, --max-memory, --wedged-after or --reload, this process becomes a supervisor that runs the
     workers as child processes. SIGHUP then starts a rolling restart, which loads new code.
 
+    A supervisor exits with status 1 if it had to kill a worker at shutdown, and with the first worker's status if none could
+    start.
+
     \b
     Examples:
       rota worker --app shop.tasks:app

@@ -138,7 +138,8 @@ def _request_command(request: WorkerRequest, summary: str, details: str, until: 
 _request_command(
     WorkerRequest.QUIET,
     "Ask workers to claim no more jobs.",
-    "Their running jobs finish undisturbed, and they keep running until they are resumed or stopped.",
+    "Their running jobs finish undisturbed, and they keep running until they are resumed or stopped. The exit status is 1 if a "
+    "worker takes no requests, or if the wait ends because of the timeout, a lost lease or a later request.",
     "their running jobs have finished",
     "quiet and without jobs",
 )

@@ -45,6 +45,9 @@ def open_sqlite(
     - `migrate`: if `False`, missing or outdated tables raise `SchemaMismatch` instead of being migrated.
     - `patience`: the busy timeout, which is how many seconds a write waits for other processes.
 
+    Rota uses `synchronous=full` with a write-ahead log, and `synchronous=extra` with `journal="delete"`. On macOS it also sets
+    `fullfsync`.
+
     Raises `ConfigError`, naming the path, if the file is not writable.
     """
     path = _path(url)

@@ -86,6 +86,9 @@ def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     `assert_enqueued(greet.using(queue="mail", delay=60), "Ada")`. If several jobs match, the last is returned, preferring those
     with the defaults. Raises an `AssertionError` that shows how the task's jobs differ, or `ArgumentsError` if the task does
     not accept these arguments.
+
+    Arguments match if they are equal or serialize identically. Context variables are never compared. The assertion also finds a
+    job that has already run.
     """
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs).of_caller()

@@ -102,6 +102,9 @@ def retry(
 
     With a filter, --from-step skips the jobs that have not saved the step.
 
+    With --set, computed keys follow the new arguments, also of a stored schedule, which needs --app. A key that the caller
+    passed stays. Changing a lasting or debounced key is refused.
+
     \b
     Examples:
       rota jobs retry 0198c0de-0000-7000-8000-000000000000
@@ -246,6 +249,8 @@ def edit(
     Select jobs by id or by filter. A filter without --status matches all waiting jobs. An edited job becomes scheduled if it is
     due later and queued if it is due now. A held job is queued and checked against its limits again. Running and finished jobs
     cannot be edited.
+
+    Before the subcommand, --queue is a filter.
 
     \b
     Examples:

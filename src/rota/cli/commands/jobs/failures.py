@@ -44,6 +44,8 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
     Messages that differ only in their numbers, ids and paths are one group. Pass its id to --error-group to list or change
     its jobs. If one task raises one type of exception with many messages, the rarer ones share a row.
 
+    The command reads every failed and retrying job.
+
     \b
     Examples:
       rota jobs failures

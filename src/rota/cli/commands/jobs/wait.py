@@ -36,6 +36,8 @@ def wait(ctx: click.Context, id: str, timeout: float | None, as_json: bool) -> N
     ID is the job's id, or at least its last four characters. Exits with status 0 if the job succeeded, 1 if it failed, was
     cancelled, is gone or its result was dropped, and 124 after --timeout.
 
+    A dropped result gives status 1 only with --app, because only your code shows that the task keeps a result.
+
     \b
     Examples:
       rota jobs wait 9f3a61 && echo done
