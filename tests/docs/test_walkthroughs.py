@@ -33,7 +33,7 @@ def installed(tmp_path_factory: pytest.TempPathFactory) -> dict[str, str]:
 
 
 @pytest.mark.parametrize("page", WALKTHROUGHS, ids=lambda page: page.stem)
-@pytest.mark.full(unless="tutorial|many-tenants")
+@pytest.mark.full(unless="tutorial|many-tenants|send-webhooks")
 def test_a_page_works_from_an_empty_folder(page: Path, installed: dict[str, str], tmp_path: Path) -> None:
     with reading(tmp_path, installed) as reader:
         reader.follow(page)
