@@ -20,7 +20,7 @@ _READS = frozenset({
     "read_series", "scan", "scan_from", "schedule_keys", "schedules", "signal_waits", "steps", "stored_schedules",
     "exists", "transfer_lock", "unfinished", "unfinished_counts", "unsettled_counts", "health", "waiting", "workers",
     "find_keys", "list_keys", "used_keys", "scheduled_at", "with_links", "find_key_sizes", "list_key_sizes",
-    "retentions", "scan_text", "scan_owned", "scan_scheduled", "failure_times", "small_links",
+    "retentions", "scan_text", "scan_owned", "scan_scheduled", "failure_times", "small_links", "limit_waits",
 })  # fmt: skip
 """Any other method counts as a write, so a new one is refused until it is listed."""
 

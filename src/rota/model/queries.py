@@ -9,6 +9,7 @@ from msgspec import Struct
 from rota._utils.clock import Micros
 from rota.model.admin import Count
 from rota.model.jobs import JobRow
+from rota.model.states import State
 
 _T = TypeVar("_T")
 
@@ -22,6 +23,20 @@ class UnfinishedCount(Count, frozen=True):
 
     overdue: int = 0
     """How many of the scheduled jobs are already due. 0 in other states."""
+    paused: int = 0
+    """How many of the held jobs wait for a paused limit or key. 0 in other states."""
+
+
+class LimitWait(Struct, frozen=True):
+    """How the pauses of limits affect the queued or the held jobs of one queue and task."""
+
+    queue: str
+    task: str
+    state: State
+    paused: int
+    """How many of them a paused partition holds."""
+    since: Micros
+    """When their longest wait began. A wait counts from the end of its partition's pause, and a paused job has not waited."""
 
 
 class VersionCount(Struct, frozen=True):

@@ -66,10 +66,11 @@ class Burst:
         if promoted.count or promoted.next_in == 0:
             return {State.QUEUED}
         paused = store.paused(self._now()).queues
-        if skipped:
-            jobs = {(row.queue, row.state) for row in unfinished_counts(store) if row.task not in skipped.get(row.queue, ())}
-        else:
-            jobs = {(row.queue, row.state) for row in store.unfinished()}
+        jobs = set() if skipped else {(row.queue, row.state) for row in store.unfinished()}
+        # Only the slower count shows which jobs are of a skipped task, or wait for a paused limit.
+        if skipped or any(state is State.HELD for _, state in jobs):
+            counts = [row for row in unfinished_counts(store, self._now()) if row.task not in skipped.get(row.queue, ())]
+            jobs = {(row.queue, row.state) for row in counts if row.jobs > row.paused}
         served = {state for queue, state in jobs if not is_queue_paused(queue, paused) and self._serves(queue)}
         return served & {State.QUEUED, State.HELD}
 

@@ -33,7 +33,7 @@ HEAVY = 25_000
 
 OF_STATES = r"all|keyed|keys|counts|scheduled|expiring|finished:(succeeded|failed|cancelled)"
 OF_LINES = r"(queued|held)(:priorities:.*|:-?\d+:.*)?"
-OF_LIMITS = r"rooms|holding|remembered|(room|looks|opens):.*"
+OF_LIMITS = r"rooms|room_pauses|holding|remembered|(room|looks|opens):.*"
 OF_WORKERS = (
     r"workers|worker_limits|worker_versions|worker_starts|worker_exclusions|worker_faults|worker_retentions|"
     r"worker_takes_requests|worker_requests|quiet_workers|"

@@ -101,7 +101,7 @@ LOOKS |= {
     name.replace("_", " "): lambda store, id, name=name, arguments=arguments: getattr(store, name)(*arguments(id))
     for names, arguments in (
         ("finished_counts unfinished_counts unsettled_counts version_counts waiting_queues holding_partitions", lambda id: ()),
-        ("retentions prune_positions full_disk locked_jobs server_start", lambda id: ()),
+        ("retentions prune_positions full_disk locked_jobs server_start paused_partitions limit_waits", lambda id: ()),
         ("blocking_halted cancel_expired due_schedules failures retrying signal_waits sweep_logs", lambda id: (1,)),
         ("list_key_sizes list_keys schedule_keys", lambda id: (1,)),
         ("halted_job job_detail kept_outcome last_items logs steps", lambda id: (id,)),

@@ -295,6 +295,8 @@ create table rota_rooms (
     used double precision,
     -- The cost of a held job that cheaper jobs must not overtake.
     wanted bigint,
+    -- The last pause of a partition. A pause also sets `closed_until`, which is all that claims obey.
+    paused_at bigint, add column paused_until bigint, add column paused_by text,
     primary key (name, key)
 ) with (
     fillfactor = 50,
@@ -306,6 +308,8 @@ create table rota_rooms (
 create index rota_rooms_look on rota_rooms (look_at) where look_at is not null;
 
 create index rota_rooms_opens on rota_rooms (opens_at) where opens_at is not null;
+
+create index rota_rooms_paused on rota_rooms (paused_until) where paused_until is not null;
 
 -- The sizes that were set at run time.
 create table rota_limits (

@@ -233,14 +233,14 @@ rollback to savepoint rota_lock
 -- Six flags:
 --
 -- 1: whether a partition's recheck is over two minutes ahead. That means that the clock was set back, because claims set a
--- recheck at most one minute ahead.
+-- recheck at most one minute ahead, unless the partition is paused.
 --
 -- 2 and 3: whether a schedule has expired, and whether a lasting key has.
 --
 -- 4 and 5: whether the task index and the held index can be dropped. Only SQLite overrides these two fragments.
 --
 -- 6: whether there are rows for locking sequences. Only Postgres has them.
-select exists (select 1 from rota_rooms where look_at > :now + 120000000),
+select {has_recheck_too_far_ahead},
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
        {has_unneeded_task_index},

@@ -50,3 +50,8 @@ end $ticket$;
 
 create trigger rota_ticket_taken before update of ticket on rota_jobs
 for each row when (coalesce(current_setting('rota.sequences_locked', true), '') = '') execute function rota_check_ticket();
+
+-- The last pause of a partition. A pause also sets `closed_until`, which is all that claims obey.
+alter table rota_rooms add column paused_at bigint, add column paused_until bigint, add column paused_by text;
+
+create index rota_rooms_paused on rota_rooms (paused_until) where paused_until is not null;

@@ -1,5 +1,5 @@
 -- flags: skips-transfer-lock
--- Import partition state from another store: [now, lock_id, partitions], each [name, key, started, keep, closed, used]. An
+-- Import partition state from another store: [now, lock_id, partitions], each with the fields of `LimitState`. An
 -- imported timestamp replaces the stored one only if it is later. Returns how many partitions changed, or nil if `lock_id` is
 -- not the id of this store's transfer lock.
 
@@ -8,12 +8,12 @@ if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
 
 local changed = 0
 for _, entry in ipairs(partitions) do
-  local name, key, started, keep, closed, used = unpack(entry, 1, 6)
+  local name, key, started, keep, closed, used, paused_at, paused_until, paused_by = unpack(entry, 1, 9)
   local partition = Partitions.name({name, key})
-  local imported = {started = started, keep = keep, closed = closed}
-  local before = call('HMGET', partition_key(partition), 'started', 'keep', 'closed')
+  local imported = {started = started, keep = keep, closed = closed, paused_until = paused_until}
+  local before = call('HMGET', partition_key(partition), 'started', 'keep', 'closed', 'paused_until')
   local updates = {} -- a flat list of fields and timestamps
-  for at, field in ipairs({'started', 'keep', 'closed'}) do
+  for at, field in ipairs({'started', 'keep', 'closed', 'paused_until'}) do
     local timestamp = imported[field]
     if timestamp and timestamp > (tonumber(before[at]) or -1) then
       updates[#updates + 1] = field
@@ -24,6 +24,11 @@ for _, entry in ipairs(partitions) do
     Partitions.retain(partition, math.max(keep or 0, closed or 0), unpack(updates))
     local has_later_start = updates[1] == 'started'
     if has_later_start then Partitions.set_or_delete(partition, 'used', used) end
+    local has_later_pause = updates[#updates - 1] == 'paused_until'
+    if has_later_pause then
+      call('HSET', partition_key(partition), 'paused_at', paused_at, 'paused_by', paused_by)
+      call('ZADD', PARTITION_PAUSES, paused_until, partition)
+    end
     changed = changed + 1
   end
 end

@@ -11,14 +11,15 @@ for _, partition in ipairs(partitions) do
     call('ZADD', PARTITION_EXPIRY, now + RETRY_AFTER, partition)
   else
     Partitions.delete(partition)
+    call('ZREM', PARTITION_PAUSES, partition)
   end
 end
--- A recheck time that is later than any claim would set means that the clock was set back. All partitions of that limit are
--- then made due.
+-- A worker of 0.11 prunes a partition without its entry in PARTITION_PAUSES.
+for _, partition in ipairs(call('ZRANGEBYSCORE', PARTITION_PAUSES, '-inf', now, 'LIMIT', 0, limit)) do
+  if call('HEXISTS', partition_key(partition), 'paused_until') == 0 then call('ZREM', PARTITION_PAUSES, partition) end
+end
 for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
-  if call('ZCOUNT', rechecks_key(name), string.format('%.0f', now + 2 * RECHECK_INTERVAL), '+inf') > 0 then
-    Partitions.recheck_limit(name)
-  end
+  if Partitions.clock_was_set_back(name) then Partitions.recheck_limit(name) end
 end
 prune_schedules()
 Skipping.prune(limit)

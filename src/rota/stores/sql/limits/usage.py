@@ -25,7 +25,7 @@ from rota.stores.sql.database import Send
 from rota.stores.sql.rows import as_json
 
 RECHECK_INTERVAL: Micros = 60 * SECOND
-"""The longest time between two rechecks of a partition that holds jobs."""
+"""The longest time between two rechecks of a partition that holds jobs, unless it is paused."""
 
 _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
 """The time between rechecks of a partition in which an adopted job runs. That job's worker does not report when it ends."""
@@ -85,6 +85,14 @@ class PartitionState(Struct, frozen=True):
         """
         at = now if size is None else admission.opens_at(size, usage, now)
         return now + _ADOPTED_RECHECK_INTERVAL if at is None and self.adopted else at
+
+    def dormant_until(self, now: Micros) -> Micros | None:
+        """Return the next recheck of a partition whose pause outlasts the usual interval, or else `None`.
+
+        Such a partition needs neither rechecks nor an `opens_at` until its pause is about to end. There may be very many.
+        """
+        at = (self.usage.paused_until or 0) - RECHECK_INTERVAL
+        return at if at > now else None
 
 
 class PartitionUpdate(Struct, frozen=True, array_like=True, kw_only=True):
@@ -164,10 +172,11 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     stale_permits = []
     times = []
     for row in rows:
-        name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, used, wanted, size = row
+        name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, *rest = row
+        used, wanted, paused_until, size = rest
         if running is None:  # the running jobs were not counted, so assume that all `taken` permits belong to running jobs
             running = taken
-        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size), recheck_at)
+        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size), recheck_at, paused_until)
         states[Partition(name, key)] = PartitionState(usage, opens_at, bool(adopted))
         if stale is not None and stale != "[]":
             stale_permits.append(stale)

@@ -35,10 +35,10 @@ update rota_jobs set started = :number, at_most_once = :at_most_once where id in
 select job, {attempt_columns} from rota_attempts where job in :ids order by job, claim
 
 -- name: dump_partitions
--- The next partitions that have a last start or a cooldown.
-select name, key, started_at, keep_until, closed_until, used
+-- The next partitions that have a last start, a cooldown or a last pause.
+select name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by
 from rota_rooms
-where (name, key) > (:name, :key) and (started_at is not null or closed_until is not null)
+where (name, key) > (:name, :key) and (started_at is not null or closed_until is not null or paused_until is not null)
 order by name, key
 limit :limit
 

@@ -49,6 +49,7 @@ CHANGES: dict[str, Callable[[Store, str, str], object]] = {
     "a pause": lambda store, id, worker: store.pause("default", now=NOW),
     "a resume": lambda store, id, worker: store.resume("paused", now=NOW),
     "a size": lambda store, id, worker: store.set_limit("mail", read_size("3"), now=NOW),
+    "a pause of a limit": lambda store, id, worker: store.pause_partitions([("mail", "")], None, "", now=NOW),
     "a declaration": lambda store, id, worker: store.declare([TaskRow("t", "q", 0, 1)]),
 }
 """Every kind of write, for a store set up by `_populated`. `id` is the job that `worker` is running."""

@@ -65,7 +65,7 @@ o.part ->> 1
 -- Each entry `o` of `:partitions`, with its row `r`.
 jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
-    select name, key, started_at, closed_until, opens_at, look_at, used, wanted
+    select name, key, started_at, closed_until, opens_at, look_at, used, wanted, paused_at, paused_until, paused_by
     from rota_rooms
     where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
@@ -75,7 +75,7 @@ cross join lateral (
 -- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
 -- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
-       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, {key_size}
+       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}
 from {asked_partitions}
 -- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
@@ -213,9 +213,9 @@ set used = greatest(0, coalesce(r.used, 1) + excluded.used), keep_until = r.keep
 where r.started_at is not null
 
 -- name: recheck_all_partitions
--- Mark all partitions that hold jobs for a recheck.
+-- Mark all partitions that hold jobs for a recheck, except the paused ones.
 with holding as materialized (
-    select name, key from rota_rooms where look_at > :now order by name, key for update
+    select name, key from rota_rooms where look_at > :now and {is_not_paused} order by name, key for update
 )
 update rota_rooms as r set look_at = :now from holding where r.name = holding.name and r.key = holding.key
 

@@ -12,9 +12,6 @@ local MAX_UNKNOWN_PARTITIONS = 1000 -- partitions examined for each limit that t
 
 local Limits = {}
 
--- A partition with held jobs is rechecked at least this often.
-local RECHECK_INTERVAL = 60000000
-
 -- Return how many of a concurrency limit's `capacity` permits prefetched jobs may use. The other permits are kept for jobs that
 -- start at once: RESERVED_PERMITS, or half of the permits if that is fewer.
 function Limits.prefetch_capacity(capacity) return math.max(math.floor(capacity / 2), capacity - RESERVED_PERMITS) end
@@ -96,6 +93,13 @@ function Limits.available_at(size, status, running, cost)
   local spare = size[BURST] - needed
   local to_replenish = math.max(0, (status.used or 1) - spare)
   return math.max(available, status.started + Limits.span(size, to_replenish))
+end
+
+-- Return the next recheck of a partition whose pause outlasts the usual interval, or else nil. Such a partition needs neither
+-- rechecks nor an entry in `available_key` until its pause is about to end.
+function Limits.dormant_until(status)
+  local at = (status.paused_until or 0) - RECHECK_INTERVAL
+  if at > now then return at end
 end
 
 -- Store a partition's next recheck time, and the time at which it has capacity if that is in the future. Only a partition that

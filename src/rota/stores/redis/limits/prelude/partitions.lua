@@ -4,7 +4,8 @@
 -- - `running` and `held`: the numbers of jobs. A count of zero is deleted.
 -- - A queue, NUL and a task: the number of held jobs of that queue and task.
 -- - `started` and `keep`: the time of the last start, and until when that time must be kept.
--- - `closed`: the end of a cooldown.
+-- - `closed`: the end of a cooldown or a pause.
+-- - `paused_at`, `paused_until` and `paused_by`: the last pause, which may have ended. Only `closed` holds jobs.
 -- - `used` and `wanted`: a rate's units in use right after the last start, and the cost of a job that the rate holds; see
 --   `rota.rules.limits.admission.Usage`.
 --
@@ -17,6 +18,14 @@ local Partitions = {}
 
 local partition_deltas = {} -- buffered count changes by partition and field
 local to_recheck = {} -- partitions that may have capacity
+
+-- A partition with held jobs is rechecked at least this often, unless it is paused.
+local RECHECK_INTERVAL = 60000000
+
+local MAX_FAR_RECHECKS = 100 -- the most rechecks of one limit that `Partitions.clock_was_set_back` examines
+
+-- The partitions that have had a pause, by the end of their last one. A member may outlive its partition until pruning.
+local PARTITION_PAUSES = base .. ':room_pauses'
 
 -- Return the string that identifies the partition of a permit. A permit is [limit name, key].
 function Partitions.name(permit) return permit[1] .. '\0' .. permit[2] end
@@ -101,14 +110,31 @@ function Partitions.flush()
   partition_deltas, to_recheck = {}, {}
 end
 
--- Have claims recheck all those partitions of one limit that hold jobs.
+-- Return the time from which a recheck is later than any claim would set, unless its partition is paused.
+function Partitions.far_ahead() return string.format('%.0f', now + 2 * RECHECK_INTERVAL) end
+
+-- Return whether a recheck of this limit is far ahead, and no pause explains that.
+function Partitions.clock_was_set_back(name)
+  local far = call('ZRANGEBYSCORE', rechecks_key(name), Partitions.far_ahead(), '+inf', 'WITHSCORES', 'LIMIT', 0, MAX_FAR_RECHECKS)
+  for at = 1, #far, 2 do
+    local paused_until = call('HGET', partition_key(Partitions.name({name, far[at]})), 'paused_until')
+    if tonumber(far[at + 1]) > (tonumber(paused_until) or 0) then return true end
+  end
+  return false
+end
+
+-- Have claims recheck all those partitions of one limit that hold jobs. Those with a long pause are left out, because their
+-- rechecks could requeue no job, and there may be very many.
 function Partitions.recheck_limit(name)
   local key = rechecks_key(name)
-  if call('EXISTS', key) == 1 then
+  if call('EXISTS', key) == 0 then return end
+  if call('ZCOUNT', key, Partitions.far_ahead(), '+inf') == 0 or Partitions.clock_was_set_back(name) then
     -- The weight 0 sets every recheck time to 0, so one command makes all partitions due.
     call('ZUNIONSTORE', key, 1, key, 'WEIGHTS', 0)
-    notify()
+  else
+    for _, member in ipairs(call('ZRANGEBYSCORE', key, '(0', '(' .. Partitions.far_ahead())) do call('ZADD', key, 0, member) end
   end
+  notify()
 end
 
 -- Have claims recheck the partitions of every limit. This is needed when a worker joins or leaves, for example, because that
@@ -128,6 +154,14 @@ function Partitions.retain(partition, keep, ...)
   call('HSET', partition_key(partition), ...)
   call('ZADD', PARTITIONS, 0, partition)
   call('ZADD', PARTITION_EXPIRY, 'GT', keep, partition)
+end
+
+-- Index the end of a partition's pause, and keep the partition until `closed`, or for as long as its last start counts. This
+-- may shorten the time for which an earlier pause has kept it.
+function Partitions.record_pause(partition, ends_at, closed)
+  local keep = tonumber(call('HGET', partition_key(partition), 'keep')) or 0
+  call('ZADD', PARTITION_PAUSES, ends_at, partition)
+  call('ZADD', PARTITION_EXPIRY, math.max(keep, closed), partition)
 end
 
 function Partitions.set_or_delete(partition, field, value)
@@ -159,12 +193,12 @@ end
 -- Return a partition's current state.
 function Partitions.read(partition)
   local name, key = Partitions.split(partition)
-  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted')
-  local running, held, started, closed, used, wanted = unpack(found, 1, 6)
+  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted', 'paused_until')
+  local running, held, started, closed, used, wanted, paused_until = unpack(found, 1, 7)
   held = tonumber(held) or 0
   return {
     name = name, key = key, running = tonumber(running) or 0, held = held, started = tonumber(started),
-    closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted),
+    closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted), paused_until = tonumber(paused_until),
     recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
   }
 end
