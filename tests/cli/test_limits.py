@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 ROOM = {
     "name", "key", "tasks", "size", "declared", "set", "running", "held", "full", "opens_at", "started_at", "closed_until",
-    "burst", "left", "key_size",
+    "burst", "left", "key_size", "paused", "paused_at", "paused_until", "paused_by",
 }  # fmt: skip
 
 LIMITED = """
@@ -180,3 +180,13 @@ def test_a_partition_in_a_cooldown_shows_its_duration(url: str, call: Call, tmp_
     assert "closed for " in call("limits")
     ended = run("limits", cwd=tmp_path, env=environment(ROTA_URL=url))
     assert (ended.returncode, "closed for " in ended.stdout) == (0, True)
+
+
+def test_a_key_is_paused_listed_and_resumed(limited: list[Job[Any]], call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("ROTA_USER", "ada")
+    assert call("limits", "pause", "partner", "--key", "a", "--for", "2h") == "paused key \"a\" of limit 'partner' for 2 h\n"
+    assert "paused by ada" in (listing := call("limits"))
+    assert "for another" in listing
+    assert call("limits", "resume", "partner", "--key", '"a"') == "resumed key \"a\" of limit 'partner'\n"
+    assert "neither paused nor cooling down" in call("limits", "resume", "partner", "--key", "a")
+    assert [call("audit").count(f'{verb} key "a"') for verb in ("paused", "resumed")] == [1, 1]

@@ -72,6 +72,9 @@ COMMANDS = {
     **dict.fromkeys(("tasks pause", "tasks resume"), ("sync",)),
     "limits set": ["partner 1/d --key {value}", "vendor 1/d --key {value}", "vendor 1/d --key x{value}"],
     "limits clear": ["partner --key {value}"],
+    **dict.fromkeys(
+        ("limits pause", "limits resume"), ("partner --key {value}", "vendor --key {value}", "vendor --key x{value}")
+    ),
     "schedules add": ["sync other --kwargs {arguments} --cron @yearly"],
     "schedules edit": ["sync other --priority 1"],
     **dict.fromkeys((f"schedules {verb}" for verb in ("show", "pause", "resume", "run", "delete")), ("sync other",)),

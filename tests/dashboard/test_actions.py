@@ -186,3 +186,15 @@ def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
     assert post(client, "/limits/override", form | {"size": "5"}).status_code == 400
     assert "Own size" not in text(post(client, "/limits/override", form | {"size": ""}))
     assert "cleared the size of key \"acme\" of limit 'api'" in text(client.get("/audit"))
+
+
+def test_one_key_of_a_limit_is_paused_and_resumed(shop: Shop) -> None:
+    shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
+    client = client_of(shop.app)
+    paused = post(client, "/limits/pause", {"name": "api", "key": "acme", "seconds": "300"})
+    assert '"acme" Paused' in (page := text(paused))
+    assert "by ada, resumes in" in page
+    assert 'aria-label="Resume key &#34;acme&#34; of api"' in paused.text
+    assert "Resumed key" in text(post(client, "/limits/resume", {"name": "api", "key": '"acme"'}))
+    assert not any(each.pause for each in shop.app.limits())
+    assert [each.action for each in shop.app.audit_log()[:2]] == ["resume", "pause"]

@@ -52,6 +52,14 @@ def test_it_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
 
 
 @one_store
+def test_it_does_not_wait_for_the_jobs_of_a_paused_limit(app: Rota) -> None:
+    job = app.task(name="call", rate="2/s")(lambda: None).enqueue()
+    app.pause_limit("rate of call")
+    burst(app)
+    assert job.refresh().status is State.HELD
+
+
+@one_store
 def test_it_runs_more_due_schedules_than_one_batch(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.tasks.schedules.stored._BATCH", 2)
     app.clock = clock = Clock()

@@ -27,6 +27,7 @@ from rota.admin.history import Point, Series, Summary, Total
 from rota.admin.jobs import ProgressCallback, Step
 from rota.admin.limits import key_sizes as key_sizes
 from rota.admin.limits import limit_jobs
+from rota.admin.limits import pauses as pauses
 from rota.admin.messages import signal_waits as signal_waits
 from rota.admin.queues import Queue
 from rota.admin.schedules import Schedule
@@ -37,7 +38,7 @@ from rota.model import Activity, Changed, Count, Depth, Filter, Histogram, Store
 from rota.model.lasting_keys import LastingKey
 from rota.model.queries import LimitJobs, UnfinishedCount
 from rota.rules.explain import Explanation
-from rota.rules.limits.status import LimitStatus
+from rota.rules.limits.status import LimitPause, LimitStatus
 
 __all__ = [
     "Activity",
@@ -53,6 +54,7 @@ __all__ = [
     "Histogram",
     "LastingKey",
     "LimitJobs",
+    "LimitPause",
     "LimitStatus",
     "MatchCount",
     "Point",

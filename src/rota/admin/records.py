@@ -112,6 +112,10 @@ def limit_record(limit: LimitStatus) -> Record:
         "opens_at": iso_timestamp(limit.opens_at),
         "started_at": iso_timestamp(limit.started_at),
         "closed_until": iso_timestamp(limit.closed_until),
+        "paused": limit.pause is not None,
+        "paused_at": iso_timestamp(limit.pause.at) if limit.pause else None,
+        "paused_until": iso_timestamp(limit.pause.until) if limit.pause else None,
+        "paused_by": limit.pause.by if limit.pause else None,
     }
 
 

@@ -19,7 +19,7 @@ from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.codec.values import brief
-from rota.errors import JobNotFound
+from rota.errors import ConfigError, JobNotFound
 from rota.model import Changed, Filter, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
@@ -28,6 +28,7 @@ from rota.rules.settings import DAY, Settings, ages
 from rota.rules.tenants import scoped_name
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
+from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.hooks.registry import Hooks
@@ -638,6 +639,60 @@ class Operations:
         admin.queues.warn(warning)
 
     aset_limit = async_variant(set_limit)
+
+    def pause_limit(
+        self, name: str, until: datetime | timedelta | float | str | None = None, *, key: object = ..., by: str | None = None
+    ) -> None:
+        """Pause a limit, or one key of it, until a `datetime`, for a duration, or until `resume_limit` is called.
+
+        Its jobs are held, and running ones continue. Workers may start prefetched jobs for about another second. `key` is a
+        value of the limit's key function, and needs no job yet. `by` records who paused it. A second pause replaces the first,
+        and no cooldown shortens it.
+
+        Raises `ConfigError` for an unknown limit, inside a transaction of the caller, and without `key` if the limit has keys.
+        To stop the jobs of all keys, use `pause_task`.
+
+        >>> from rota import Limit
+        >>> app = Rota("memory://")
+        >>> @app.task(rate=Limit("60/m", key=lambda tenant: tenant, name="api"))
+        ... def sync(tenant: str) -> None: ...
+        >>> app.pause_limit("api", key="acme", by="Ada")
+        >>> [(each.key, each.pause.by) for each in app.limits()], app.resume_limit("api", key="acme")
+        ([('"acme"', 'Ada')], True)
+        >>> app.close()
+        """
+        store = self._store_outside_transaction("pause_limit")
+        stored = None if key is ... else admin.key_sizes.stored_key(key)
+        admin.queues.warn(admin.pauses.pause(store, self._limit_registry, name, stored, until, by, self.now()))
+
+    apause_limit = async_variant(pause_limit)
+
+    def resume_limit(self, name: str, *, key: object = ...) -> bool:
+        """End the pause and the cooldown of a limit or of one key, and return whether there was either.
+
+        A job that asked for a cooldown keeps its own delay until you call `Job.retry`. A warning in the log names such jobs.
+        Raises like `pause_limit`.
+        """
+        store = self._store_outside_transaction("resume_limit")
+        stored = None if key is ... else admin.key_sizes.stored_key(key)
+        if not admin.pauses.resume(store, self._limit_registry, name, stored, self.now()):
+            return False
+        if warning := admin.pauses.delay_warning(store, self._limit_registry, name, stored, self.now()):
+            admin.queues.warn(f"resumed limit {name!r}, but {warning}")
+        return True
+
+    aresume_limit = async_variant(resume_limit)
+
+    def _store_outside_transaction(self, method: str) -> Store:
+        """Return the store for a change that cannot join the caller's transaction. Raises `ConfigError` if there is one."""
+        if (connection := self._client.joined_connection(None)) is None:
+            return self._admin_store
+        if self._client.may_join_outside_tests(connection) and ConnectionScope.of(self._client) is None:
+            return self._admin_store  # the transaction may be the one that surrounds a whole test
+        raise ConfigError(
+            f"{method} cannot join the open transaction, so a rollback would not undo it: make the call after your commit, "
+            "outside app.within(), or in Django's transaction.on_commit(…)"
+        )
 
     def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.

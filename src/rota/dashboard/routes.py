@@ -51,6 +51,8 @@ ROUTES = Map(
         Rule("/workers/resume", endpoint=workers.resume, methods=["POST"]),
         Rule("/workers/stop", endpoint=workers.stop, methods=["POST"]),
         Rule("/limits", endpoint=limits.index, methods=["GET"]),
+        Rule("/limits/pause", endpoint=limits.pause, methods=["POST"]),
+        Rule("/limits/resume", endpoint=limits.resume, methods=["POST"]),
         Rule("/limits/override", endpoint=limits.override, methods=["POST"]),
         Rule("/schedules", endpoint=schedules.index, methods=["GET"]),
         Rule("/schedules/show", endpoint=schedules.show, methods=["GET"]),

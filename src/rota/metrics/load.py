@@ -40,7 +40,7 @@ class Load:
         self.waiting += waiting
         if is_queue_paused(count.queue, snapshot.paused) or count.task in snapshot.paused_tasks:
             return
-        if waiting:
+        if waiting > count.paused:
             since = max(
                 count.oldest, last_resume(count.queue, snapshot.resumed), snapshot.resumed.get(pause_name(count.task), 0)
             )
@@ -71,8 +71,10 @@ def queue_loads(snapshot: Snapshot) -> dict[str, Load]:
             load_of(queue).demand += schedules
     for count in snapshot.counts:
         # More workers cannot start held jobs sooner, but without any worker they never start.
-        if count.state is State.HELD and not (
-            is_queue_paused(count.queue, snapshot.paused) or count.task in snapshot.paused_tasks
+        if (
+            count.state is State.HELD
+            and count.jobs > count.paused
+            and not (is_queue_paused(count.queue, snapshot.paused) or count.task in snapshot.paused_tasks)
         ):
             load = load_of(count.queue)
             load.demand = max(load.demand, 1)

@@ -30,7 +30,7 @@ def files(files: tuple[str, str], sqlite_tables: Path) -> tuple[str, str]:
 
 
 def fill(url: str) -> None:
-    """Store for each key a job, a lasting key, a schedule, the size of a limit and the state of a rate limit."""
+    """Store for each key a job, a lasting key, a schedule, and the size, the state and the pause of a rate limit."""
     with Rota(url) as app:
         call = app.task(name="call", rate=Limit("1/h", key=lambda key: key, name="calls"))(lambda key: None)
         for key in KEYS:
@@ -38,6 +38,7 @@ def fill(url: str) -> None:
         assert len(app.drain()) == len(KEYS)
         for key in KEYS:
             app.set_limit("calls", "2/h", key=key)
+            app.pause_limit("calls", key=key, by="Ada")
             call.save_schedule(Every("30d", name=key), key)
 
 

@@ -34,7 +34,7 @@ _FREE_FACTS = ("free_prefixes", "free_primaries")
 
 @click.command(context_settings={"allow_extra_args": True})
 @max_wait_option
-@click.option("--max-pause", type=duration, help="Report queues paused for longer than this, such as 1d. Default: no limit.")
+@click.option("--max-pause", type=duration, help="Report pauses that last longer than this, such as 1d. Default: no limit.")
 @click.option(
     "--jobs",
     is_flag=True,

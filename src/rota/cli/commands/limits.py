@@ -1,22 +1,26 @@
-"""`rota limits`: lists concurrency and rate limits, and overrides them."""
+"""`rota limits`: lists concurrency and rate limits, and overrides, pauses and resumes them."""
 
 from __future__ import annotations
+
+from datetime import datetime
 
 import click
 
 from rota._utils.clock import Micros
+from rota._utils.durations import format_duration
 from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits, set_size
+from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits, pauses, set_size
 from rota.admin.limits.shown import shown_limits
 from rota.admin.records import limit_record
 from rota.app import Rota
-from rota.cli.audit import audit
+from rota.cli.audit import audit, current_user
 from rota.cli.loader.options import app_or_url_options, current_time, open_existing_app
 from rota.cli.output.console import echo, styled
 from rota.cli.output.json import json_option, write_json
 from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
+from rota.cli.params import duration, timestamp
 from rota.rules.limits.status import LimitStatus
 
 COLUMNS = (
@@ -49,6 +53,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
       rota limits --url sqlite:///jobs.db --json | jq '.limits[] | select(.held > 0)'
       rota limits set partner 5/s
       rota limits clear partner
+      rota limits pause api --key acme
     """
     if ctx.invoked_subcommand is not None:
         return
@@ -137,6 +142,70 @@ def clear(ctx: click.Context, name: str, key: str | None) -> None:
     echo(f"{name} was {override} and is cleared{note}" if override else f"{name} has no override{note}")
 
 
+@limits.command("pause", short_help="Hold the jobs of a limit, or of one key.")
+@click.argument("name")
+@click.option("--key", metavar="KEY", help="The key, such as a tenant. Required if the limit has keys.")
+@click.option("--for", "seconds", type=duration, help="Pause for this long, such as 10m. Default: until resumed.")
+@click.option("--until", type=timestamp, metavar="TIMESTAMP", help="Pause until this time, such as 2030-01-31T09:00+01:00.")
+@app_or_url_options
+@click.pass_context
+def pause(ctx: click.Context, name: str, key: str | None, seconds: float | None, until: datetime | None) -> None:
+    """Pause limit NAME, or one key of it, on all workers until it is resumed. The pause lasts across restarts and deploys.
+
+    Running jobs continue, and the others are held. The key needs no job yet. A second pause replaces the end time.
+
+    \b
+    Examples:
+      rota limits pause api --key acme
+      rota limits pause partner --for 10m
+      rota limits pause api --key acme --until 2030-01-31T09:00+01:00
+    """
+    if seconds is not None and until is not None:
+        raise click.UsageError("--for and --until cannot be combined: pass only one")
+    app = open_existing_app(ctx)
+    store, registry = app.store, app._limit_registry
+    target = pauses.target_of(store, registry, app._redactor(), name, key)
+    warning = pauses.pause(store, registry, name, target.key, until or seconds, current_user(), app.now())
+    done = f"paused {target.subject}"
+    if until is not None:
+        done += f" until {until.isoformat(timespec='seconds')}"
+    elif seconds is not None:
+        done += f" for {format_duration(seconds)}"
+    audit(app, "pause", done)
+    echo(done)
+    if warning := warning or target.warning:
+        echo(f"rota: {warning}", err=True)
+
+
+@limits.command("resume", short_help="End the pause or the cooldown of a limit, or of one key.")
+@click.argument("name")
+@click.option("--key", metavar="KEY", help="The key, such as a tenant. Required if the limit has keys.")
+@app_or_url_options
+@click.pass_context
+def resume(ctx: click.Context, name: str, key: str | None) -> None:
+    """Resume limit NAME, or one key of it. This also ends a cooldown that a job has asked for. Succeeds even if there is
+    neither.
+
+    The job that asked for the cooldown keeps its own delay. With --app, the command names such jobs.
+
+    \b
+    Examples:
+      rota limits resume api --key acme --app shop.tasks:app
+    """
+    app = open_existing_app(ctx)
+    store, registry = app.store, app._limit_registry
+    target = pauses.target_of(store, registry, app._redactor(), name, key)
+    if pauses.resume(store, registry, name, target.key, app.now()):
+        audit(app, "resume", f"resumed {target.subject}")
+        echo(f"resumed {target.subject}")
+        warning = pauses.delay_warning(store, registry, name, target.key, app.now())
+    else:
+        echo(f"{target.subject} was neither paused nor cooling down")
+        warning = target.warning
+    if warning:
+        echo(f"rota: {warning}", err=True)
+
+
 def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
     done, warning = change_key_size(app.store, app._limit_registry, app._redactor(), name, size, key, app.now())
     if done is not None:
@@ -165,6 +234,10 @@ def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
 
 
 def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
+    if limit.pause is not None:
+        who = f" by {limit.pause.by}" if limit.pause.by else ""
+        end = "" if limit.pause.until is None else f", for another {elapsed(now, limit.pause.until)}"
+        return Cell(f"paused{who} {elapsed(limit.pause.at, now)} ago{end}", "yellow")
     if not limit.full and limit.left is not None:
         return f"{limit.left} of {limit.burst}"
     if not limit.full:

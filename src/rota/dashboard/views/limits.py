@@ -1,4 +1,4 @@
-"""Concurrency and rate limits: their use, the jobs under them, and overrides."""
+"""Concurrency and rate limits: their use, the jobs under them, overrides and pauses."""
 
 from __future__ import annotations
 
@@ -8,11 +8,13 @@ from itertools import groupby
 
 from werkzeug.wrappers import Response
 
+from rota._utils.clock import SECOND
 from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import change_key_size, list_limits, set_size
+from rota.admin.limits import change_key_size, list_limits, pauses, set_size
 from rota.admin.limits.shown import hidden_keys
 from rota.dashboard import forms
+from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
@@ -22,7 +24,7 @@ from rota.stores.previews import previews
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
 _MAX_SIZED = 50
-"""The most further partitions that are listed for one limit, because their keys have sizes of their own."""
+"""The most further partitions that are listed for one limit, because their keys are paused or have sizes of their own."""
 _MAX_IDLE = 1_000
 """The most sizes of keys that are read besides those in use."""
 
@@ -82,10 +84,10 @@ def _hidden(page: Page, name: str, partitions: Sequence[LimitStatus | LimitRow])
 
 
 def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, LimitStatus]]:
-    """Return the partition of `key`, or else the fullest ones and those with a size of their own. Each comes with its rank."""
+    """Return the partition of `key`, or else the fullest, the paused and those with their own size, each with its rank."""
     ranked = list(enumerate(partitions))
     chosen = [(rank, each) for rank, each in ranked if each.key == key]
-    sized = [(rank, each) for rank, each in ranked[_MAX_PARTITIONS:] if each.key_size]
+    sized = [(rank, each) for rank, each in ranked[_MAX_PARTITIONS:] if each.key_size or each.pause]
     return chosen or ranked[:_MAX_PARTITIONS] + sized[:_MAX_SIZED]
 
 
@@ -116,3 +118,29 @@ def _override_key(page: Page, name: str, size: str | None, key: str) -> Response
     message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"
     message += f"{', but' if done else ', and'} {warning}" if warning else "."
     return page.redirect("limits", message, succeeded=bool(done and not warning))
+
+
+def pause(page: Page) -> Response:
+    name, seconds = page.request.form["name"], forms.integer(page.request.form, "seconds")
+    target = _target(page, name)
+    warning = pauses.pause(page.store, page.app._limit_registry, name, target.key, seconds, page.operator, page.app.now())
+    length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
+    page.audit("pause", f"paused {target.subject}{length}")
+    if warning := warning or target.warning:
+        return page.redirect("limits", f"Paused {target.subject}{length}, but {warning}", succeeded=False)
+    return page.redirect("limits", f"Paused {target.subject}{length}. Running jobs continue.")
+
+
+def resume(page: Page) -> Response:
+    name, registry = page.request.form["name"], page.app._limit_registry
+    target = _target(page, name)
+    if not pauses.resume(page.store, registry, name, target.key, page.app.now()):
+        return page.redirect("limits", f"There was no pause or cooldown of {target.subject}.", succeeded=False)
+    page.audit("resume", f"resumed {target.subject}")
+    warning = pauses.delay_warning(page.store, registry, name, target.key, page.app.now())
+    return page.redirect("limits", f"Resumed {target.subject}" + (f", but {warning}." if warning else "."))
+
+
+def _target(page: Page, name: str) -> pauses.Target:
+    typed = page.request.form.get("key", "").strip() or None
+    return pauses.target_of(page.store, page.app._limit_registry, page.site.redactor, name, typed)

@@ -89,16 +89,13 @@ def pauses_of(page: Page, queues: list[QueueRow], task: str | None = None) -> st
 
 
 def _paused_jobs(page: Page, queue: str | None, task: str | None) -> Counter[State]:
-    """Return the number of jobs whose queue or task is paused, by state."""
+    """Return the number of jobs whose queue, task or limit is paused, by state."""
     queues = {pause.queue for pause in active_pauses(page.store.pauses(), page.now)}
     paused: Counter[State] = Counter()
     for count in page.counts:
-        if (
-            queue in (None, count.queue)
-            and task in (None, count.task)
-            and (is_queue_paused(count.queue, queues) or count.task in page.paused_tasks)
-        ):
-            paused[count.state] += count.jobs
+        if queue in (None, count.queue) and task in (None, count.task):
+            are_all_paused = is_queue_paused(count.queue, queues) or count.task in page.paused_tasks
+            paused[count.state] += count.jobs if are_all_paused else count.paused
     return paused
 
 

@@ -26,7 +26,7 @@ from rota.rules.explain.occupancy import (
 )
 from rota.rules.explain.phrases import format_time, rough_duration
 from rota.rules.explain.waits import Wait, wait_sentences
-from rota.rules.limits.status import LimitStatus
+from rota.rules.limits.status import LimitPause, LimitStatus
 from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
 from rota.rules.queues.pauses import describe_pause, resume_command
 from rota.rules.retry.crashes import describe_crash
@@ -319,8 +319,11 @@ def _paused(pause: PauseRow, now: Micros) -> str:
 
 
 def _describe_pause(pause: PauseRow, now: Micros) -> str:
+    return _describe_pause_of(describe_pause(pause.queue), pause, now)
+
+
+def _describe_pause_of(what: str, pause: PauseRow | LimitPause, now: Micros) -> str:
     who = f" by {pause.by}" if pause.by else ""
-    what = describe_pause(pause.queue)
     text = f"{what[0].upper()}{what[1:]} has been paused{who} for {rough_duration(max(0, now - pause.at))}"
     if pause.until is None:
         return text
@@ -393,6 +396,8 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         if limit.opens_at is None
         else f"until {format_time(limit.opens_at)}, for {another} {rough_duration(limit.opens_at - now)}"
     )
+    if limit.pause is not None:
+        return [_paused_limit(limit, limit.pause, now), others]
     if limit.closed_until is not None:
         return [f"{name} {until or 'now'}: a job hit an external limit and requested a cooldown.", others]
     if limit.size is None:
@@ -410,6 +415,16 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
         state = f"{name} {until}" if is_next else name
         return [f"{state}: starts under {limit.size} are evenly spaced.", others]
     return [f"{name}: {limit.running} of {limit.size} running{_list_holders(holders)}.", others]
+
+
+def _paused_limit(limit: LimitStatus, pause: LimitPause, now: Micros) -> str:
+    what = f"Key {limit.key} of limit {limit.name!r}" if limit.key else f"Limit {limit.name!r}"
+    text = _describe_pause_of(what, pause, now)
+    if pause.until is None:
+        return f"{text}: resume it with rota limits resume {quote(limit.name)}{' --key KEY' if limit.key else ''}."
+    if limit.closed_until is not None:
+        return f"{text}. A cooldown that a job requested then lasts until {format_time(limit.closed_until)}."
+    return f"{text}."
 
 
 def _list_holders(holders: Sequence[str]) -> str:

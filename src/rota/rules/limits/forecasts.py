@@ -12,9 +12,9 @@ from rota.rules.limits.status import LimitStatus
 def time_to_admit(limit: LimitStatus, jobs: int, run_time: Micros | None, now: Micros) -> Micros | None:
     """Return the time until the last of `jobs` can start in this partition, if each costs one unit and runs for `run_time`.
 
-    Returns `None` if the limit's size is unknown, or if it limits concurrency and `run_time` is unknown.
+    Returns `None` if it is paused, if its size is unknown, or if it limits concurrency and `run_time` is unknown.
     """
-    if limit.size is None:
+    if limit.size is None or limit.pause is not None:
         return None
     size, closed = read_size(limit.size), (limit.closed_until or now) - now
     if isinstance(size, Rate):

@@ -9,10 +9,22 @@ from msgspec.structs import replace
 
 from rota._utils.clock import Micros
 from rota._utils.dataclass_view import like_dataclass
-from rota.model import LimitRow
+from rota.model import NEVER, LimitRow
 from rota.rules.limits import overridden
 from rota.rules.limits.admission import Usage, next_start, opens_at, units_in_use
 from rota.rules.limits.sizes import Rate, Size
+
+
+@like_dataclass
+class LimitPause(Struct, frozen=True):
+    """The pause of a limit or of one of its keys."""
+
+    at: Micros
+    """When the pause began."""
+    until: Micros | None
+    """When the pause ends by itself, if it does."""
+    by: str
+    """Who paused it, as free text; may be empty."""
 
 
 @like_dataclass
@@ -38,17 +50,19 @@ class LimitStatus(Struct, frozen=True):
     full: bool
     """Whether no job may start now."""
     opens_at: Micros | None
-    """When the next job may start, if the partition is full and does not need a running job to end first."""
+    """When the next job may start, if the partition is full and needs neither a resume nor the end of a running job."""
     started_at: Micros | None
     """When the last job started, for a rate limit."""
     closed_until: Micros | None
-    """The end of a cooldown that a job requested."""
+    """The end of a cooldown that a job requested, unless a pause outlasts it."""
     burst: int | None = None
     """For a rate with a burst or costs, how many units it can save up."""
     left: int | None = None
     """How many of those units are available now. It is negative while a debt is paid off."""
     key_size: str | None = None
     """The size that was set for this key, if any."""
+    pause: LimitPause | None = None
+    """Its pause, or `None` if it is not paused."""
 
 
 def limit_status(
@@ -90,10 +104,17 @@ def limit_status(
         running=row.running,
         held=row.held,
         full=full or opening != now,
-        opens_at=opening if opening != now else None,
+        opens_at=None if opening == now or closed == NEVER else opening,
         started_at=row.started_at,
-        closed_until=closed,
+        closed_until=None if closed == row.paused_until else closed,
         burst=None if bucket is None else bucket.burst,
         left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
         key_size=None if key_size is None else str(key_size),
+        pause=_pause_of(row, now),
     )
+
+
+def _pause_of(row: LimitRow, now: Micros) -> LimitPause | None:
+    if row.paused_at is None or row.paused_until is None or row.paused_until <= now:
+        return None
+    return LimitPause(row.paused_at, None if row.paused_until == NEVER else row.paused_until, row.paused_by or "")

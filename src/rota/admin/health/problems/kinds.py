@@ -85,7 +85,7 @@ class ProblemKind(StrEnum):
     WAITING = "waiting", Subject.THRESHOLD
     """A due job has waited longer than `max_wait`. Critical, with some exceptions while the queue's backlog shrinks."""
     PAUSED = "paused", Subject.THRESHOLD
-    """A queue or task has been paused longer than `max_pause`. Critical if due jobs wait."""
+    """A queue, task, limit or key has been paused longer than `max_pause`. Critical if due jobs wait."""
     VERSIONS = "versions"
     """Workers with different Rota versions have been running together for an hour, which is longer than a deploy takes.
     Always a warning."""

@@ -375,6 +375,14 @@ class Transfers:
         assert {each.key: each for each in found} == {each.key: each for each in partitions}
         assert load_partitions(store, *partitions) == 0
 
+    def test_the_pause_of_a_partition_is_transferred_and_the_later_ending_one_wins(self, store: Store) -> None:
+        def paused(end: int, by: str) -> LimitState:
+            return LimitState("mail", "", closed_until=NOW + end, paused_at=NOW - end, paused_until=NOW + end, paused_by=by)
+
+        assert [load_partitions(store, each) for each in (paused(5, ""), paused(7, "Ada"), paused(6, "Bob"))] == [1, 1, 0]
+        assert store.dump_partitions(None, 10) == [paused(7, "Ada")]
+        assert [row.paused_by for row in store.paused_partitions(NOW)] == ["Ada"]
+
     def test_a_room_remembers_the_later_of_two_moments(self, store: Store) -> None:
         load_partitions(store, LimitState("mail", "", NOW, NOW + 5, None))
         assert load_partitions(store, LimitState("mail", "", NOW - 1, NOW + 4, None)) == 0

@@ -1,0 +1,138 @@
+"""Pauses and resumes a limit or one of its keys. A pause is stored as a cooldown, which workers of any release obey.
+
+A `key` has the form that `key_sizes.stored_key` returns, and is `None` for a limit without keys.
+"""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from datetime import datetime, timedelta
+from shlex import quote
+from typing import NamedTuple
+
+from rota._utils.clock import Micros
+from rota._utils.formats import plural
+from rota.admin.limits import key_sizes
+from rota.admin.limits.shown import hidden_keys
+from rota.admin.queues import pause_end
+from rota.errors import ArgumentsError, ConfigError
+from rota.model import NEVER, Filter, JobRow, LimitRow, State
+from rota.rules.limits.key_text import sized_key, spellings
+from rota.rules.options import check_name
+from rota.stores.base import Store
+from rota.stores.previews import previews, whole_call
+from rota.tasks.limits.registry import LimitRegistry
+from rota.tasks.redaction.values import Redactor
+
+_MAX_EXAMINED = 5_000
+"""The most scheduled jobs of one task that are examined for a delay of their own."""
+_MAX_NAMED = 3
+
+
+class Target(NamedTuple):
+    """What an operator wants to pause or resume."""
+
+    key: str | None
+    subject: str
+    """The words for it in messages and in the audit log. They have no secret."""
+    warning: str | None = None
+    """Set if the key looks like a misspelling."""
+
+
+def pause(
+    store: Store,
+    registry: LimitRegistry | None,
+    name: str,
+    key: str | None,
+    until: datetime | timedelta | float | str | None,
+    by: str | None,
+    now: Micros | None,
+) -> str | None:
+    """Pause a limit or a key. Returns a warning if neither the code nor the store shows the limit. Raises `ConfigError`."""
+    by = "" if by in (None, "") else check_name("by", by)
+    end = pause_end(store, until, now)
+    warning = _check_limit(store, registry, check_name("limit", name), key)
+    store.pause_partitions(_partitions(name, key), None if end is None else min(end, NEVER), by, now)
+    return warning
+
+
+def resume(store: Store, registry: LimitRegistry | None, name: str, key: str | None, now: Micros | None) -> bool:
+    """End a pause and a cooldown, and return whether there was either. Raises `ConfigError`."""
+    # The limit is checked only afterwards, because the code may have dropped it or its keys since the pause.
+    if store.resume_partitions(_partitions(check_name("limit", name), key), now):
+        return True
+    _check_limit(store, registry, name, key)
+    return False
+
+
+def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, name: str, typed: str | None) -> Target:
+    """Return the target for a key that an operator has typed, or has taken from a listing. Raises `ConfigError`."""
+    check_name("limit", name)
+    if typed is None:
+        return Target(None, f"limit {name!r}")
+    partitions = [row for row in store.partitions() if row.name == name and row.key]
+    in_use = {sized_key(row.key) for row in partitions}
+    # A key from a listing is already in its stored form, in which a long key is truncated. So it must not be encoded again.
+    is_listed = typed in in_use or (typed.isprintable() and store.find_key_sizes([(name, typed)]))
+    key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))
+    own = [row for row in partitions if sized_key(row.key) == key] or [LimitRow(name, key, running=0, held=0)]
+    hidden = {sized_key(each) for each in hidden_keys(store, registry, redactor, name, [*own, *partitions])}
+    if key in hidden:
+        return Target(key, f"a key of limit {name!r}")
+    meant = key_sizes.similar_key(key, in_use - hidden)
+    return Target(key, f"key {key} of limit {name!r}", meant and f"no recent job has the key {key}: did you mean {meant}?")
+
+
+def delay_warning(store: Store, registry: LimitRegistry | None, name: str, key: str | None, now: Micros | None) -> str | None:
+    """Name the jobs of a resumed limit or key that have run and wait for a time, such as the one that began a cooldown."""
+    if registry is None or not (tasks := registry.tasks_of(name)):
+        return "a job that asked for a cooldown keeps its own delay: use the app that declares the limit to list such jobs"
+    store = previews(store)
+    current = store.health().now if now is None else now
+    partitions = _partitions(name, key)
+    pages = [store.find(Filter((State.SCHEDULED,), task=task), _MAX_EXAMINED) for task in tasks]
+    waiting = (job for page in pages for job in page if job.claim and not job.blocked and job.due > current)
+    ids = [job.id for job in waiting if _is_in(store, registry, job, partitions)]
+    is_cut = any(len(page) == _MAX_EXAMINED for page in pages)
+    notes = []
+    if ids:
+        more = ", and find the others with rota jobs --status scheduled" if len(ids) > _MAX_NAMED else ""
+        keep = "keeps a delay of its own: start it" if len(ids) == 1 else "keep a delay of their own: start them"
+        notes.append(f"{plural(len(ids))} {keep} now with rota jobs retry {' '.join(ids[:_MAX_NAMED])}{more}")
+    if is_cut:
+        notes.append(f"only the newest {_MAX_EXAMINED:,} scheduled jobs of a task were examined for a delay of their own")
+    return "; ".join(notes) or None
+
+
+def _is_in(store: Store, registry: LimitRegistry, job: JobRow, partitions: list[tuple[str, str]]) -> bool:
+    whole = whole_call(store, job)
+    with suppress(ArgumentsError):  # a job without a valid key is in no partition
+        return any((each.limit, each.key) in partitions for each in registry.partitions(job.task, whole.args, whole.context))
+    return False
+
+
+def _partitions(name: str, key: str | None) -> list[tuple[str, str]]:
+    """Return the partitions that a key stands for. A whole number has two, because `7` and `"7"` are one customer."""
+    return [(name, "")] if key is None else [(name, each) for each in spellings(key) if sized_key(each) == key]
+
+
+def _check_limit(store: Store, registry: LimitRegistry | None, name: str, key: str | None) -> str | None:
+    """Raise `ConfigError` if the code or the store shows that no job can be meant. Return a warning if neither can tell."""
+    declared = {} if registry is None else registry.declared()
+    if name in declared:
+        has_keys = {declared[name].key is not None}
+    else:
+        has_keys = {bool(row.key) for row in store.partitions() if row.name == name}
+    if not has_keys and declared:
+        names = ", ".join(repr(each) for each in sorted(declared))
+        raise ConfigError(f"no limit is named {name!r}: the limits of this app are {names}")
+    if not has_keys:
+        return f"no recent job shows a limit named {name!r}: check it with the app that declares the limit"
+    if key is not None and True not in has_keys:
+        raise ConfigError(f"limit {name!r} has no keys: omit the key, or declare the limit with `Limit(…, key=…)`")
+    if key is None and False not in has_keys:
+        # A cooldown belongs to one partition, so it could not hold the jobs of a key that is yet to come.
+        tasks = [quote(task) for task in ([] if registry is None else registry.tasks_of(name))] or ["TASK"]
+        commands = ", ".join(f"rota tasks pause {task}" for task in tasks)
+        raise ConfigError(f"limit {name!r} has keys: name one of them. To stop the jobs of all keys, use {commands}")
+    return None
