@@ -40,7 +40,7 @@ OF_WORKERS = (
     r"leases|sleepers|offers|strangers|running:.*"
 )
 OF_OPERATORS = (
-    r"version|tasks|declared|task_expiry|task_retention|task_call_defaults|pruning|limits|key_sizes|pauses|history:.*"
+    r"version|tasks|declared|task_expiry|task_retention|task_call_defaults|pruning|limits|key_sizes|bursts|pauses|history:.*"
 )
 
 

@@ -51,6 +51,7 @@ ONLY_POSTGRES = {
     "notify_channel",
     "plain_claim",
     "plain_claim_merged",
+    "prune_sequence_locks",
     "prune_watches",
     "shield_jobs",
     "isolation_level",

@@ -296,7 +296,9 @@ create table rota_rooms (
     -- The cost of a held job that cheaper jobs must not overtake.
     wanted bigint,
     -- The last pause of a partition. A pause also sets `closed_until`, which is all that claims obey.
-    paused_at bigint, add column paused_until bigint, add column paused_by text,
+    paused_at bigint,
+    paused_until bigint,
+    paused_by text,
     primary key (name, key)
 ) with (
     fillfactor = 50,
@@ -314,7 +316,10 @@ create index rota_rooms_paused on rota_rooms (paused_until) where paused_until i
 -- The sizes that were set at run time.
 create table rota_limits (
     name text primary key,
-    size text not null
+    size text not null,
+    -- The own burst of an override. It applies while `size` is the size in `burst_for`, because 0.11 changes `size` alone.
+    burst integer,
+    burst_for text
 );
 
 -- The queues that someone paused; without `paused_until` until someone resumes them. A pause whose time is over counts for nothing.
@@ -481,6 +486,8 @@ create table rota_key_sizes (
     name text collate "C" not null,
     key text collate "C" not null,
     size text not null,
+    burst integer,
+    burst_for text,
     primary key (name, key)
 );
 
@@ -498,6 +505,14 @@ create table rota_sequence_locks (
     autovacuum_vacuum_scale_factor = 0,
     autovacuum_vacuum_threshold = 10000,
     autovacuum_vacuum_cost_delay = 0
+);
+
+-- The sizes that callers' transactions have changed, until `promote` has rechecked their held jobs. `key` is empty for a whole
+-- limit.
+create table rota_resizes (
+    id bigint generated always as identity primary key,
+    name text not null,
+    key text not null
 );
 
 -- It runs as its owner, because a worker's role may have no rights on the new table. One statement in 500 also merges the rows,

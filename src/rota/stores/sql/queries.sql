@@ -114,7 +114,7 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- One row with six columns:
+-- One row with seven columns:
 --
 --   1. When the next scheduled job is due.
 --   2. When the next waiting job expires.
@@ -122,7 +122,8 @@ select min(expires_at) from rota_jobs where {may_expire}
 --   4. Whether links are to be settled.
 --   5. When the next run of a stored schedule is due.
 --   6. Whether the caller must set a timer for the times in columns 1 and 2.
-select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers})
+--   7. Whether a caller's transaction has changed sizes whose held jobs are still to be rechecked.
+select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers}), ({any_resize})
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.

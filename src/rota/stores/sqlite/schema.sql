@@ -273,7 +273,10 @@ create index rota_rooms_paused on rota_rooms (paused_until) where paused_until i
 -- The sizes that were set at run time.
 create table rota_limits (
     name text primary key,
-    size text not null
+    size text not null,
+    -- The own burst of an override. It applies while `size` is the size in `burst_for`, because 0.11 changes `size` alone.
+    burst integer,
+    burst_for text
 );
 
 -- The queues that someone paused; without `paused_until` until someone resumes them. A pause whose time is over counts for nothing.
@@ -405,6 +408,8 @@ create table rota_key_sizes (
     name text not null,
     key text not null,
     size text not null,
+    burst integer,
+    burst_for text,
     primary key (name, key)
 ) without rowid;
 
@@ -412,6 +417,14 @@ create table rota_key_sizes (
 create table rota_pruning (
     id integer primary key,
     positions text not null
+);
+
+-- The sizes that callers' transactions have changed, until `promote` has rechecked their held jobs. `key` is empty for a whole
+-- limit.
+create table rota_resizes (
+    id integer primary key,
+    name text not null,
+    key text not null
 );
 
 create trigger rota_count_insert after insert on rota_history begin

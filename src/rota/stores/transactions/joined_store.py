@@ -170,6 +170,10 @@ class _ChangingStore(JoinedStore):
                 raise CannotJoin("the connection's role may not change Rota's tables: grant it update and delete on them")
         return database.is_in_transaction()
 
+    def _resize(self, writes: Sequence[Call], batches: Sequence[Sequence[tuple[str, str]]], now: Micros | None) -> None:
+        """Let a worker recheck the held jobs. A recheck here would lock their partitions, for which every claim may wait."""
+        self._resize_without_recheck(writes, batches)
+
     def _after_change(self, now: Micros | None) -> None:
         """Let a worker update the changed jobs' followers. Updating them here would lock them until the caller commits."""
         self._joined.read("notify_enqueued", {})

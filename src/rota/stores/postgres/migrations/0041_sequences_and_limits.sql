@@ -52,6 +52,41 @@ create trigger rota_ticket_taken before update of ticket on rota_jobs
 for each row when (coalesce(current_setting('rota.sequences_locked', true), '') = '') execute function rota_check_ticket();
 
 -- The last pause of a partition. A pause also sets `closed_until`, which is all that claims obey.
-alter table rota_rooms add column paused_at bigint, add column paused_until bigint, add column paused_by text;
+alter table rota_rooms add column paused_at bigint;
+
+alter table rota_rooms add column paused_until bigint;
+
+alter table rota_rooms add column paused_by text;
 
 create index rota_rooms_paused on rota_rooms (paused_until) where paused_until is not null;
+
+-- The own burst of an override. It applies while `size` is the size in `burst_for`, because 0.11 changes `size` alone.
+alter table rota_limits add column burst integer;
+
+alter table rota_limits add column burst_for text;
+
+alter table rota_key_sizes add column burst integer;
+
+alter table rota_key_sizes add column burst_for text;
+
+-- The sizes that callers' transactions have changed, until `promote` has rechecked their held jobs. `key` is empty for a whole
+-- limit.
+create table rota_resizes (
+    id bigint generated always as identity primary key,
+    name text not null,
+    key text not null
+);
+
+-- Each role gets the privileges on the new table that it has on the jobs.
+do $grants$ declare
+    granted record;
+    begin
+    for granted in
+        select c.relnamespace::regnamespace as schema, a.privilege_type as privilege,
+               case a.grantee when 0 then 'public' else a.grantee::regrole::text end as grantee
+        from pg_class as c cross join aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) as a
+        where c.oid = current_setting('rota.jobs_table')::regclass and pg_get_userbyid(a.grantee) <> current_user
+    loop
+        execute 'grant ' || granted.privilege || ' on ' || granted.schema || '.ROTA_RESIZES to ' || granted.grantee;
+    end loop;
+end $grants$;

@@ -13,7 +13,7 @@ from rota.stores.sql import queries
 
 _TABLE = re.compile(
     r"\brota_(?:jobs|history|attempts|workers|tasks|rooms|places|tallies|slots|limits|queues|schedules|metrics|logs|keys|"
-    r"key_sizes|pruning|sequence_locks|check_ticket|carry_\w+|track_debounced|"
+    r"key_sizes|resizes|pruning|sequence_locks|check_ticket|carry_\w+|track_debounced|"
     r"links|end_links|finished_counts|count_finished|check_worker|migrations|watches|stored_schedules|notify_watchers|enqueue|mark_changed)\b"
 )
 # Matches `:name` and `in :name`, but not the cast `::type`.
@@ -36,6 +36,7 @@ _TYPES = {
     **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key", "others"), "boolean"),
     "known_n": "integer",
     "spared": "integer",
+    "burst": "integer",
     "job_version": "integer",
     "listener": "bigint",
     "needed_items": "bigint",

@@ -1,10 +1,11 @@
 -- flags: read-only
--- For each partition, return the size that was set for its key, or false: [now, partitions], each [name, key].
+-- Return [name, key, size, burst] for each partition whose key has a size: [now, partitions], each [name, key].
 
 local partitions = input[2]
 local sizes = {}
-for number, partition in ipairs(partitions) do
+for _, partition in ipairs(partitions) do
   local name, key = unpack(partition)
-  sizes[number] = Partitions.key_size(name, key) or false
+  local size, burst = Partitions.key_size(name, key)
+  if size then sizes[#sizes + 1] = {name, key, size, burst} end
 end
 return done(pack(sizes))

@@ -9,7 +9,6 @@ An adopted job is a running job whose worker does not know one of its limits. It
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
 
 from msgspec import Struct
 
@@ -18,7 +17,7 @@ from rota.model import ClaimRequest, Reserved
 from rota.rules.limits import admission
 from rota.rules.limits.admission import Usage, count_threshold, size_of
 from rota.rules.limits.partitions import Partition
-from rota.rules.limits.sizes import Size, read_size
+from rota.rules.limits.sizes import Size, read_override
 from rota.stores.base import Limits
 from rota.stores.base.dialect import Call, Row
 from rota.stores.sql.database import Send
@@ -32,9 +31,6 @@ _ADOPTED_RECHECK_INTERVAL: Micros = SECOND // 20
 
 PARTITION_BATCH = 100
 """Maximum number of partitions that one transaction rechecks."""
-
-_key_size = lru_cache(256)(read_size)
-"""Parses the size of a key. It is cached, because many keys share a few sizes."""
 
 _ALWAYS_COUNT = -1
 """A threshold below any number of permits, so that the running jobs are always counted."""
@@ -50,7 +46,7 @@ class AdmissionContext(Struct, frozen=True):
     now: Micros | None
 
     def sizes(self, overrides: Iterable[Row]) -> Mapping[str, Size]:
-        return self.limits.sizes({name: read_size(size) for name, size in overrides})
+        return self.limits.sizes({name: read_override(size, burst) for name, size, burst in overrides})
 
     @property
     def any_partition_due(self) -> Call:
@@ -122,7 +118,8 @@ class LockedPartitions(Struct, frozen=True):
 
     def reserved(self, starts: Mapping[str, Micros], sizes: Mapping[str, Size]) -> Reserved:
         key_sizes = {partition: state.usage.key_size for partition, state in self.states.items()}
-        return Reserved(starts, self.now, admission.intervals(sizes), admission.key_intervals(sizes, key_sizes))
+        key_intervals = admission.key_intervals(sizes, key_sizes)
+        return Reserved(starts, self.now, admission.intervals(sizes), key_intervals, admission.buckets(sizes, key_sizes))
 
 
 def lock_partitions(
@@ -173,10 +170,11 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     times = []
     for row in rows:
         name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, *rest = row
-        used, wanted, paused_until, size = rest
+        used, wanted, paused_until, size, burst = rest
         if running is None:  # the running jobs were not counted, so assume that all `taken` permits belong to running jobs
             running = taken
-        usage = Usage(running, started_at, closed_until, used, wanted, size and _key_size(size), recheck_at, paused_until)
+        key_size = size and read_override(size, burst)
+        usage = Usage(running, started_at, closed_until, used, wanted, key_size, recheck_at, paused_until)
         states[Partition(name, key)] = PartitionState(usage, opens_at, bool(adopted))
         if stale is not None and stale != "[]":
             stale_permits.append(stale)

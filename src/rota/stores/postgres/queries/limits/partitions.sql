@@ -75,7 +75,7 @@ cross join lateral (
 -- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
 -- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
-       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}
+       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}, {key_burst}
 from {asked_partitions}
 -- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
@@ -166,6 +166,12 @@ with opened as (
 )
 select pg_notify(:channel, '')
 where exists (select 1 from opened where look_at is not null) and {any_idle}
+
+-- name: take_resizes
+-- Delete the first noted keys that no other worker has taken, and return them.
+delete from rota_resizes
+where id = any(array(select id from rota_resizes order by id limit :limit for update skip locked))
+returning name, key
 
 -- name: start_cooldown
 -- Block starts in these partitions for a duration: [name, key, duration].

@@ -25,10 +25,10 @@ local MARGIN_DIVISOR, MAX_MARGIN = 40, 250000 -- see rules/limits/sizes.py
 local UNIT_LENGTHS = {s = 1000000, m = 60000000, h = 3600000000, d = 86400000000}
 
 -- Return the size that applies to a partition, as `rota.rules.limits.admission.size_of` does; nil if `sizes` lacks the limit.
--- Also sets `status.key_size` to the text of the key's own size, if the key has one.
+-- Also sets `status.key_size` to the text of the key's own size, and `status.key_burst` to its own burst, if the key has them.
 function Limits.size_of(status, sizes)
   local size = sizes[status.name]
-  status.key_size = size and Partitions.key_size(status.name, status.key)
+  if size then status.key_size, status.key_burst = Partitions.key_size(status.name, status.key) end
   if not status.key_size then return size end
   -- The text of a rate looks like "10/s" or "10/5m". The text of a concurrency is a plain number.
   local starts, multiple, unit = status.key_size:match('^(%d+)/(%d*)(%a)$')
@@ -41,14 +41,14 @@ function Limits.size_of(status, sizes)
   if not key_has_rate then return size end
   local period = (tonumber(multiple) or 1) * UNIT_LENGTHS[unit]
   if size[HAS_MARGIN] then period = period + math.min(period / MARGIN_DIVISOR, MAX_MARGIN) end
-  return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, size[BURST], size[HAS_COSTS]}
+  return {nil, math.ceil(period / tonumber(starts)), tonumber(starts), period, status.key_burst or size[BURST], size[HAS_COSTS]}
 end
 
--- Return [name, key, size] for each of these partitions whose key has a size of its own.
+-- Return [name, key, size, burst] for each of these partitions whose key has a size of its own.
 function Limits.key_sizes(partitions)
   local found = {}
   for _, status in pairs(partitions) do
-    if status.key_size then found[#found + 1] = {status.name, status.key, status.key_size} end
+    if status.key_size then found[#found + 1] = {status.name, status.key, status.key_size, status.key_burst} end
   end
   return found
 end
@@ -114,13 +114,27 @@ function Limits.schedule_recheck(partition, recheck_at, available)
   end
 end
 
--- Compare the caller's size overrides with the stored overrides. Returns nil if they are the same. Otherwise returns the stored
--- overrides as a flat list of names and sizes.
+-- Return the overrides of whole limits, each as [name, '', size, burst].
+function Limits.overrides()
+  local stored, overrides = call('HGETALL', LIMITS), {}
+  for at = 1, #stored, 2 do
+    local name, size = stored[at], stored[at + 1]
+    overrides[#overrides + 1] = {name, '', size, Partitions.burst(name, '', size)}
+  end
+  return overrides
+end
+
+-- Compare the caller's overrides, [size, burst] by limit name, with the stored overrides. Returns nil if they are the same, and
+-- otherwise `Limits.overrides`.
 function Limits.changed_overrides(overrides)
-  local present, total = call('HGETALL', LIMITS), 0
+  local present, total = Limits.overrides(), 0
   for _ in pairs(overrides) do total = total + 1 end
-  local same = #present == 2 * total
-  for at = 1, #present, 2 do same = same and overrides[present[at]] == present[at + 1] end
+  local same = #present == total
+  for _, override in ipairs(present) do
+    local name, _, size, burst = unpack(override, 1, 4)
+    local known_size, known_burst = unpack(overrides[name] or {}, 1, 2)
+    same = same and known_size == size and known_burst == burst
+  end
   if same then return nil end
   return present
 end

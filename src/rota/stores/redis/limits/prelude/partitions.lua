@@ -175,8 +175,29 @@ local KEY_SIZES = base .. ':key_sizes'
 -- Whether KEY_SIZES exists; nil until this script has checked.
 local has_key_sizes
 
--- Return the size of a partition's key as text, or nil. A key in double quotes that has no size is looked up again without the
--- quotes; see `rota.rules.limits.key_text.spellings`.
+-- The own bursts of overrides: [size as text, burst] by partition. The key of a whole limit is empty. A burst applies only to
+-- the size that it was set with, because a process of 0.11 changes a size without it.
+local BURSTS = base .. ':bursts'
+
+-- Return the own burst of an override that has this size, or nil.
+function Partitions.burst(name, key, size)
+  local record = call('HGET', BURSTS, Partitions.name({name, key}))
+  if not record then return nil end
+  local burst_for, burst = unpack(cmsgpack.unpack(record))
+  if burst_for == size then return burst end
+  return nil
+end
+
+function Partitions.set_burst(name, key, size, burst)
+  if size and burst then
+    call('HSET', BURSTS, Partitions.name({name, key}), cmsgpack.pack({size, burst}))
+  else
+    call('HDEL', BURSTS, Partitions.name({name, key}))
+  end
+end
+
+-- Return the size of a partition's key as text, or nil, and its own burst. A key in double quotes that has no size is looked
+-- up again without the quotes; see `rota.rules.limits.key_text.spellings`.
 function Partitions.key_size(name, key)
   if key == '' then return nil end
   if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
@@ -186,7 +207,10 @@ function Partitions.key_size(name, key)
     local prefix = name .. '\0' .. each
     -- This range has the members that begin with `prefix` and NUL.
     local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
-    if found then return found:sub(#prefix + 2) end
+    if found then
+      local size = found:sub(#prefix + 2)
+      return size, Partitions.burst(name, each, size)
+    end
   end
 end
 

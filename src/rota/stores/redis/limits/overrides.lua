@@ -1,0 +1,4 @@
+-- flags: read-only
+-- Return `Limits.overrides`: [now].
+
+return done(pack(Limits.overrides()))
