@@ -17,7 +17,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 ROOM = {
     "name", "key", "tasks", "size", "declared", "set", "running", "held", "full", "opens_at", "started_at", "closed_until",
-    "burst", "left", "key_size", "paused", "paused_at", "paused_until", "paused_by",
+    "burst", "left", "key_size", "paused", "paused_at", "paused_until", "paused_by", "set_burst", "key_burst",
 }  # fmt: skip
 
 LIMITED = """
@@ -70,6 +70,14 @@ def test_one_key_gets_its_own_size_also_while_it_is_idle(limited: list[Job[Any]]
     assert "set key 42 of limit 'partner' to '3/h'" in call("audit")
     assert call("limits", "clear", "partner", "--key", '"42"').startswith("cleared the size of key 42")
     assert "has no size of its own" in call("limits", "clear", "partner", "--key", "42")
+
+
+def test_an_override_is_listed_with_its_own_burst(limited: list[Job[Any]], coded: list[str], call: Call) -> None:
+    assert "partner is 2/h with a burst of 4 until" in call("limits", "set", "partner", "2/h", "--burst", "4", *coded)
+    assert "'3/h' with a burst of 1" in call("limits", "set", "partner", "3/h", "--key", "a", "--burst", "1", *coded)
+    assert "3/h with a burst of 1 for this key" in call("limits")
+    rows = [each for each in call.json("limits", *coded)["limits"] if each["name"] == "partner"]
+    assert [(each["set_burst"], each["key_burst"], each["burst"]) for each in rows] == [(4, 1, None), (4, None, 4)]
 
 
 def test_a_terminal_shows_the_sizes_that_are_known(limited: list[Job[Any]], url: str, coded: list[str], tmp_path: Path) -> None:

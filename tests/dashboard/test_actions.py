@@ -176,6 +176,19 @@ def test_the_dialog_of_a_concurrency_limit_suggests_no_rate(client: Client) -> N
     assert "Enter a number of concurrent jobs." in text(client.get("/limits"))
 
 
+@pytest.mark.parametrize("key", ["", '"acme"'])
+def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) -> None:
+    shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
+    client, form = client_of(shop.app), {"name": "api", "key": key, "size": "1/m"}
+    assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"burst": "3"}))
+    page = client.get("/limits").text
+    assert ('name="burst" value="3"' in page, 'name="seen" value="1/m with a burst of 3"' in page) == (True, True)
+    assert "has changed since" in text(post(client, "/limits/override", form | {"seen": "1/m"}))
+    assert "enter a whole number" in text(post(client, "/limits/override", form | {"burst": "many"}))
+    post(client, "/limits/override", form | {"burst": "", "seen": "1/m with a burst of 3"})
+    assert "with a burst" not in text(client.get("/limits"))
+
+
 def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
     client, form = client_of(shop.app), {"name": "api", "key": "acme"}

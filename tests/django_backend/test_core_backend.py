@@ -28,7 +28,7 @@ def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None
     own += ["changes_follow_the_transaction", "the_transaction_reads_its_changes", "habits_from_celery"]
     own += ["ended_jobs_are_freed_at_once", "started_receivers_may_query"]
     own += ["few_shapes_of_calls_are_checked"]
-    own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit"]
+    own += ["autocommit_off", "steps_follow_a_transaction_without_autocommit", "overrides_follow_the_transaction"]
     output = project.scenario(
         *common, "first_attempt_reads_nothing", "unknown_task", "commands", "dependencies", "steps_follow_the_transaction", *own
     )
@@ -52,6 +52,7 @@ def test_another_store_gets_jobs_on_commit(store_url: str, tmp_path: Path) -> No
         "signals_follow_the_transaction",
         "posts_to_a_key",
         "changes_follow_the_transaction",
+        "overrides_follow_the_transaction",
     )
     assert "Rota's tables" not in output
 

@@ -464,6 +464,7 @@ refused = dict.fromkeys(
     "audit_log check history history_totals limits paused_tasks purge purgeable queues signal_waits stats workers".split(), ()
 )
 refused |= dict.fromkeys("pause pause_task quiet_workers resume resume_task resume_workers stop_workers".split(), ("note",))
+refused |= dict(set_limits=("limit", {{}}))
 refused |= dict(history_by=("task",), set_limit=("limit", 1), pause_limit=("limit",), resume_limit=("limit",))
 known = [*confined, *workers, *without_jobs, *refused]
 methods = {{name for name, _ in inspect.getmembers(Rota, inspect.isfunction) if not name.startswith("_")}}

@@ -20,7 +20,14 @@ from typing import Any
 
 from rota._utils.fork import in_every_child
 
-_FOR_OPERATORS = ("rota.admin", "rota.app.changes", "rota.rules.explain", "rota.execution.inline", "rota.execution.eager")
+_FOR_OPERATORS = (
+    "rota.admin",
+    "rota.app.changes",
+    "rota.app.writes",
+    "rota.rules.explain",
+    "rota.execution.inline",
+    "rota.execution.eager",
+)
 """The modules for inspecting and changing jobs, and for running jobs without a worker."""
 
 _declared: list[LazyModule] = []

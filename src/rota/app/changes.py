@@ -54,10 +54,13 @@ def apply(client: ClientProtocol, connection: object, move: Transition, ids: Seq
     return deferred.result or expected
 
 
-def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] | None = None) -> Store | None:
+def joined_store(
+    client: ClientProtocol, connection: object, ids: Sequence[str] | None = None, what: str = "this change to jobs"
+) -> Store | None:
     """Return the store as the transaction sees it, or else the store itself, or `None` if `ids` can wait for the commit.
 
-    Raises `ConfigError` if the change could only be made at once, so that a rollback would not undo it.
+    Raises `ConfigError` if the change could only be made at once, so that a rollback would not undo it. `what` names
+    the change for that error.
     """
     scope, store, adapter = ConnectionScope.of(client), client.app._lazy_store.open_for_transaction(), any_adapter(connection)
     has_callbacks = hasattr(adapter, "after_commit")
@@ -69,7 +72,7 @@ def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] 
         if has_callbacks and adapter.native.in_atomic_block:
             adapter.after_commit(DeferredCall(store, adapter, "cancellation was not made", cancel, running))
         else:
-            _warn("it is running, and its worker would wait for the transaction")
+            _warn(what, "it is running, and its worker would wait for the transaction")
             cancel(*running)
 
     try:
@@ -83,15 +86,15 @@ def joined_store(client: ClientProtocol, connection: object, ids: Sequence[str] 
         if not has_callbacks or adapter.activity() is not Activity.NONE:
             why = "the store is not in the transaction's database"
             if not client.may_join_outside_tests(connection):
-                raise _refusal(f"{why}: {_remedy(adapter)}") from None
-            _warn(why)
+                raise _refusal(what, f"{why}: {_remedy(adapter)}") from None
+            _warn(what, why)
     except CannotJoin as error:
-        raise _refusal(str(error)) from None
+        raise _refusal(what, str(error)) from None
     return client.app.store
 
 
-def _refusal(why: str) -> ConfigError:
-    return ConfigError(f"a rollback of the open transaction would not undo this change to jobs, because {why}")
+def _refusal(what: str, why: str) -> ConfigError:
+    return ConfigError(f"a rollback of the open transaction would not undo {what}, because {why}")
 
 
 def _remedy(adapter: object) -> str:
@@ -112,5 +115,5 @@ def _expected(move: Transition, id: str, state: State | None) -> Changed:
 
 
 @lru_cache(16)
-def _warn(why: str) -> None:
-    log.warning("a job is changed outside the open transaction, so a rollback will not undo that, because %s", why)
+def _warn(what: str, why: str) -> None:
+    log.warning("%s happens outside the open transaction, so a rollback will not undo it, because %s", what, why)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from datetime import datetime, timedelta
 from functools import partial
 from itertools import islice
@@ -19,7 +19,7 @@ from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
 from rota.app.client import Client
 from rota.codec.values import brief
-from rota.errors import ConfigError, JobNotFound
+from rota.errors import JobNotFound
 from rota.model import Changed, Filter, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
@@ -28,7 +28,6 @@ from rota.rules.settings import DAY, Settings, ages
 from rota.rules.tenants import scoped_name
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
-from rota.stores.transactions.scope import ConnectionScope
 from rota.tasks.app_protocol import App
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.hooks.registry import Hooks
@@ -43,7 +42,7 @@ if TYPE_CHECKING:
     from rota.admin.health import wait_limits
     from rota.admin.health.problems import kinds as health_rules
     from rota.admin.health.problems import tenants as tenant_problems
-    from rota.app import schedule_names
+    from rota.app import schedule_names, writes
     from rota.app import schedules as schedule_edits
     from rota.rules.schedules import changes as schedule_changes
     from rota.stores import tenant_view as tenant_views
@@ -51,6 +50,7 @@ if TYPE_CHECKING:
 else:
     admin = LazyModule("rota.admin")
     schedule_names = LazyModule("rota.app.schedule_names")
+    writes = LazyModule("rota.app.writes")
     schedule_edits = LazyModule("rota.app.schedules")
     redaction = LazyModule("rota.tasks.redaction.values")
     health_rules = LazyModule("rota.admin.health.problems.kinds")
@@ -232,48 +232,53 @@ class Operations:
         With `wait`, this returns when they have finished, or raises `WaitTimeout` after `timeout`. It raises `RotaError` if a
         worker loses its lease or is resumed meanwhile.
 
-        Raises `ConfigError` for an unknown name. If a worker takes no requests, such as that of `drain`, this asks the others
-        and raises `NotSupported` without waiting.
+        Raises `ConfigError` for an unknown name, and inside a transaction of the caller. If a worker takes no requests, such as
+        that of `drain`, this asks the others and raises `NotSupported` without waiting.
 
         >>> with Rota("memory://") as app:
         ...     app.quiet_workers("*", wait=True, timeout="10m")
         []
         """
-        self._client.refuse_tenant()
+        self._check_may_steer("quiet_workers")
         return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     def resume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
-        self._client.refuse_tenant()
+        self._check_may_steer("resume_workers")
         return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
         """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
-        self._client.refuse_tenant()
+        self._check_may_steer("stop_workers")
         return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
 
     async def aquiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `quiet_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(partial(self._check_may_steer, "quiet_workers"))
         return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     async def aresume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `resume_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(partial(self._check_may_steer, "resume_workers"))
         return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     async def astop_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `stop_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(partial(self._check_may_steer, "stop_workers"))
         return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
+
+    def _check_may_steer(self, method: str) -> None:
+        """A request cannot join a transaction: it would lock the workers' rows, and their heartbeats would wait."""
+        self._client.refuse_tenant()
+        writes.refuse_in_transaction(self._client, method)
 
     def explain(self, id: str | UUID) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
@@ -319,6 +324,8 @@ class Operations:
     def release_key(self, task: TaskOrName, key: str) -> admin.LastingKey | None:
         """Release a lasting key and return it, or `None` if there is none. An unfinished job keeps its key until it finishes.
 
+        The release commits with the caller's transaction, like `set_limit`.
+
         >>> with Rota("memory://") as app:
         ...     job = app.named("charge").using(key="evt_1", key_until="forever").enqueue()
         ...     app.release_key("charge", "evt_1").job == job.id, app.lasting_keys()
@@ -326,6 +333,8 @@ class Operations:
         """
         check_may_write("releases a key")
         store, now = self._client.key_store()
+        if not self.eager and (connection := self._client.joined_connection(None)) is not None:
+            store = writes.store_in_transaction(self._client, connection, "release_key")
         return admin.keys.release(store, task_name(task), scoped_name(self._client.tenant(), "key", key), now)
 
     arelease_key = async_variant(release_key)
@@ -573,8 +582,10 @@ class Operations:
 
         A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
         later.
+
+        A pause and a resume commit with the caller's transaction, like `set_limit`.
         """
-        admin.queues.pause(self._admin_store, queue, until, by, self.now())
+        admin.queues.pause(self._store_for_writes("pause"), queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(cast("App", self), queue))
 
     apause = async_variant(pause)
@@ -584,7 +595,7 @@ class Operations:
 
         `"*"` ends the pause of all queues, but not those of single ones. Until then, a resumed queue stays paused.
         """
-        was_paused = admin.queues.resume(self._admin_store, queue, self.now())
+        was_paused = admin.queues.resume(self._store_for_writes("resume"), queue, self.now())
         admin.queues.warn(admin.queues.resume_warning(cast("App", self), queue))
         return was_paused
 
@@ -600,14 +611,14 @@ class Operations:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self._admin_store, name := task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._store_for_writes("pause_task"), name := task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(cast("App", self), name))
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return admin.queues.resume_task(self._admin_store, task_name(task), self.now())
+        return admin.queues.resume_task(self._store_for_writes("resume_task"), task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
@@ -617,13 +628,19 @@ class Operations:
 
     apaused_tasks = async_variant(paused_tasks)
 
-    def set_limit(self, name: str, size: int | str | None, *, key: object = ...) -> None:
+    def set_limit(self, name: str, size: int | str | None, *, key: object = ..., burst: int | None = None) -> None:
         """Override the declared size of a limit, immediately and on all workers. Pass `None` to clear the override.
 
         For a concurrency limit, `size` is a number, as an `int` or a string. For a rate limit, it is a rate such as `"10/m"`.
         With `key`, a value of the limit's key function, only that key gets the size, which wins over an override of the whole
         limit. Raises `ConfigError` for the wrong kind of size, and for a name that neither this app nor the store knows.
         An app without limits cannot check an idle limit, so it stores the size and logs a warning.
+
+        `burst` gives a rate a burst of its own. Without it, the limit's burst applies: `"1/m"` still starts a declared burst of
+        20 at once.
+
+        Inside `within`, an `@app.transaction` or Django's `atomic`, the override commits with your transaction. If the store is
+        in another database, it is written after the commit, or refused with `ConfigError` where a change to a job would be.
 
         >>> from rota import Limit
         >>> app = Rota("memory://")
@@ -635,10 +652,38 @@ class Operations:
         >>> app.close()
         """
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        _, warning = admin.limits.set_size(self._admin_store, self._limit_registry, name, size, self.now(), stored)
+        store = self._store_for_writes("set_limit")
+        _, warning = admin.limits.set_size(store, self._limit_registry, name, size, self.now(), stored, burst)
         admin.queues.warn(warning)
 
     aset_limit = async_variant(set_limit)
+
+    def set_limits(self, name: str, sizes: Mapping[Any, int | str | None], *, burst: int | None = None) -> None:
+        """Override the sizes of many keys of a limit, like `set_limit`. `None` clears a key's size, and other keys keep theirs.
+
+        Each size gets the `burst`. Nothing is written if a key or a size is invalid. SQLite and Postgres write all sizes in one
+        transaction. Redis writes them in batches, so repeat a call that has failed.
+
+        >>> from rota import Limit
+        >>> app = Rota("memory://")
+        >>> @app.task(rate=Limit("60/m", key=lambda tenant: tenant, name="api", burst=20))
+        ... def sync(tenant: str) -> None: ...
+        >>> app.set_limits("api", {"acme": "600/m", "tiny": "1/m"}, burst=2)
+        >>> [(each.key, each.size, each.burst) for each in app.limits()]
+        [('"acme"', '600/m', 2), ('"tiny"', '1/m', 2)]
+        >>> app.close()
+        """
+        store = self._store_for_writes("set_limits")
+        admin.queues.warn(admin.limits.set_sizes(store, self._limit_registry, name, sizes, self.now(), burst))
+
+    aset_limits = async_variant(set_limits)
+
+    def _store_for_writes(self, method: str) -> Store:
+        """Return the store for an override or a pause, which follows the caller's transaction if there is one."""
+        if self.eager or (connection := self._client.joined_connection(None)) is None:
+            return self._admin_store
+        self._client.refuse_tenant()
+        return writes.store_in_transaction(self._client, connection, method)
 
     def pause_limit(
         self, name: str, until: datetime | timedelta | float | str | None = None, *, key: object = ..., by: str | None = None
@@ -685,22 +730,17 @@ class Operations:
 
     def _store_outside_transaction(self, method: str) -> Store:
         """Return the store for a change that cannot join the caller's transaction. Raises `ConfigError` if there is one."""
-        if (connection := self._client.joined_connection(None)) is None:
-            return self._admin_store
-        if self._client.may_join_outside_tests(connection) and ConnectionScope.of(self._client) is None:
-            return self._admin_store  # the transaction may be the one that surrounds a whole test
-        raise ConfigError(
-            f"{method} cannot join the open transaction, so a rollback would not undo it: make the call after your commit, "
-            "outside app.within(), or in Django's transaction.on_commit(…)"
-        )
+        writes.refuse_in_transaction(self._client, method)
+        return self._admin_store
 
     def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.
 
         The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. A task's
         own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
-        steps. That takes a few seconds per 100,000 jobs.
+        steps. That takes a few seconds per 100,000 jobs. Raises `ConfigError` inside a transaction of the caller.
         """
+        writes.refuse_in_transaction(self._client, "purge")
         periods, own = admin.retention.periods(
             self._admin_store, self._settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )

@@ -36,8 +36,9 @@ def fill(url: str) -> None:
         for key in KEYS:
             call.using(key=key, key_until="forever").enqueue(key)
         assert len(app.drain()) == len(KEYS)
+        app.set_limit("calls", "3/h", burst=4)
         for key in KEYS:
-            app.set_limit("calls", "2/h", key=key)
+            app.set_limit("calls", "2/h", key=key, burst=3)
             app.pause_limit("calls", key=key, by="Ada")
             call.save_schedule(Every("30d", name=key), key)
 
@@ -60,6 +61,8 @@ def move_and_compare(source: str, target: str) -> None:
     assert [len(kind) for kind in before] == [len(KEYS)] * len(before)
     assert move(source, target).differences == []
     assert paged(target) == before
+    with Rota(target) as app:
+        assert {each.set_burst for each in app.limits()} == {4}
 
 
 def test_every_page_arrives(files: tuple[str, str]) -> None:

@@ -21,7 +21,7 @@ from rota.cli.output.json import json_option, write_json
 from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.cli.params import duration, timestamp
-from rota.rules.limits.status import LimitStatus
+from rota.rules.limits.status import LimitStatus, burst_phrase
 
 COLUMNS = (
     name_column("limit"),
@@ -86,9 +86,10 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
 @click.argument("name")
 @click.argument("size")
 @click.option("--key", metavar="KEY", help="Only this key of the limit, such as a tenant.")
+@click.option("--burst", type=click.IntRange(min=1), help="For a rate, how many starts can be saved up. Default: the limit's.")
 @app_or_url_options
 @click.pass_context
-def set_(ctx: click.Context, name: str, size: str, key: str | None) -> None:
+def set_(ctx: click.Context, name: str, size: str, key: str | None, burst: int | None) -> None:
     """Override limit NAME with SIZE. Takes effect immediately on all workers and lasts, across restarts and deploys, until
     cleared.
 
@@ -100,19 +101,21 @@ def set_(ctx: click.Context, name: str, size: str, key: str | None) -> None:
       rota limits set "concurrency of shop.tasks.build" 5
       rota limits set partner 1/30s --app shop.tasks:app
       rota limits set api 600/m --key acme
+      rota limits set api 1/m --key tiny --burst 1
     """
     app = open_existing_app(ctx)
     if key is not None:
-        _set_key_size(app, name, size, key)
+        _set_key_size(app, name, size, key, burst)
         return
-    override, warning = set_size(app.store, app._limit_registry, name, size, app.now())
-    audit(app, "override", f"set limit {name!r} to {size!r}", subject=limit_subject(name), value=str(override))
+    override, warning = set_size(app.store, app._limit_registry, name, size, app.now(), burst=burst)
+    with_burst = burst_phrase(burst)
+    audit(app, "override", f"set limit {name!r} to {size!r}{with_burst}", subject=limit_subject(name), value=str(override))
     if warning:
-        echo(f"stored {override} for {name}, but {warning}" + (f". {HOW_TO_DECLARE}" if app.tasks else ""))
+        echo(f"stored {override}{with_burst} for {name}, but {warning}" + (f". {HOW_TO_DECLARE}" if app.tasks else ""))
     else:
         declared = _limit_field(app, name, "declared")
         note = f"the code declares {declared}" if declared else "pass its --app to see the declared size"
-        echo(f"{name} is {override} until it is cleared; {note}")
+        echo(f"{name} is {override}{with_burst} until it is cleared; {note}")
 
 
 @limits.command("clear", short_help="Remove a limit's override.")
@@ -206,8 +209,8 @@ def resume(ctx: click.Context, name: str, key: str | None) -> None:
         echo(f"rota: {warning}", err=True)
 
 
-def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
-    done, warning = change_key_size(app.store, app._limit_registry, app._redactor(), name, size, key, app.now())
+def _set_key_size(app: Rota, name: str, size: str | None, key: str, burst: int | None = None) -> None:
+    done, warning = change_key_size(app.store, app._limit_registry, app._redactor(), name, size, key, app.now(), burst)
     if done is not None:
         audit(app, "override", done)
     echo(done or f"key {key} of {name} has no size of its own")
@@ -218,9 +221,12 @@ def _set_key_size(app: Rota, name: str, size: str | None, key: str) -> None:
 def limit_cells(limit: LimitStatus, now: Micros) -> dict[str, Cell | str]:
     """Return the table cells of a limit or of one of its partitions."""
     ignored = "(may be ignored)" if limit.size is None else "(ignored: wrong kind of limit)"
-    override = "" if limit.set is None else limit.set if limit.set == limit.size else f"{limit.set} {ignored}"
+    override = ""
     if limit.key_size is not None:
-        override = f"{limit.key_size} " + ("for this key" if limit.key_size == limit.size else ignored)
+        override = f"{limit.key_size}{burst_phrase(limit.key_burst)} "
+        override += "for this key" if limit.key_size == limit.size else ignored
+    elif limit.set is not None:
+        override = f"{limit.set}{burst_phrase(limit.set_burst)}" + ("" if limit.set == limit.size else f" {ignored}")
     return {
         "limit": Cell(limit.name, bold=True),
         "key": limit.key or "-",

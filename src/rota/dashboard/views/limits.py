@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from contextlib import suppress
 from itertools import groupby
@@ -13,12 +14,14 @@ from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.limits import change_key_size, list_limits, pauses, set_size
 from rota.admin.limits.shown import hidden_keys
+from rota.codec.values import brief
 from rota.dashboard import forms
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
-from rota.rules.limits.status import LimitStatus
+from rota.rules.limits.sizes import own_burst
+from rota.rules.limits.status import LimitStatus, burst_phrase
 from rota.stores.previews import previews
 
 _MAX_PARTITIONS = 10
@@ -56,6 +59,7 @@ def index(page: Page, problem: str | None = None) -> Response:
         listed=listed,
         hidden=hidden,
         most=_MAX_PARTITIONS,
+        burst_phrase=burst_phrase,
         name=name,
         key=key,
         jobs=jobs,
@@ -96,23 +100,31 @@ def override(page: Page) -> Response:
     name, size = form["name"], None if "clear" in form else form["size"].strip()
     key = form.get("key", "").strip()
     try:
+        burst = None if not size else _burst(form.get("burst", "").strip())
         if "seen" in form:  # a form in which the key is typed shows no size
             current = page.store.find_key_sizes([(name, key)]).get((name, key)) if key else page.store.overrides().get(name)
-            forms.check_current(form, "the size", "" if current is None else str(current))
+            forms.check_current(form, "the size", "" if current is None else f"{current}{burst_phrase(own_burst(current))}")
         if key:
-            return _override_key(page, name, size or None, key)
-        stored, warning = set_size(page.store, page.app._limit_registry, name, size, page.app.now())
+            return _override_key(page, name, size or None, key, burst)
+        stored, warning = set_size(page.store, page.app._limit_registry, name, size, page.app.now(), burst=burst)
     except ConfigError as error:
         return index(page, str(error))
-    done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}"
+    done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}{burst_phrase(burst)}"
     page.audit("override", done, subject=limit_subject(name), value=None if stored is None else str(stored))
     if warning:
         return page.redirect("limits", f"Stored the override, but {warning}.", succeeded=False)
     return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")
 
 
-def _override_key(page: Page, name: str, size: str | None, key: str) -> Response:
-    done, warning = change_key_size(page.store, page.app._limit_registry, page.site.redactor, name, size, key, page.app.now())
+def _burst(text: str) -> int | None:
+    if text and not re.fullmatch(r"[0-9]{1,10}", text):
+        raise ConfigError(f"burst {brief(text)}: enter a whole number, or nothing to keep the limit's burst")
+    return int(text) if text else None
+
+
+def _override_key(page: Page, name: str, size: str | None, key: str, burst: int | None) -> Response:
+    registry, now = page.app._limit_registry, page.app.now()
+    done, warning = change_key_size(page.store, registry, page.site.redactor, name, size, key, now, burst)
     if done is not None:
         page.audit("override", done)
     message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"

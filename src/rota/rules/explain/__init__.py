@@ -26,7 +26,7 @@ from rota.rules.explain.occupancy import (
 )
 from rota.rules.explain.phrases import format_time, rough_duration
 from rota.rules.explain.waits import Wait, wait_sentences
-from rota.rules.limits.status import LimitPause, LimitStatus
+from rota.rules.limits.status import LimitPause, LimitStatus, burst_phrase
 from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
 from rota.rules.queues.pauses import describe_pause, resume_command
 from rota.rules.retry.crashes import describe_crash
@@ -389,7 +389,7 @@ def _limit_sentences(job: JobRow, now: Micros, limit: LimitStatus | None, holder
     was_full = f"Limit {limit.name!r} was full" + (f" for key {limit.key}" if limit.key else "")
     others = f"It holds {plural(limit.held)}." if limit.held > (job.state is State.HELD) else ""
     if limit.key_size is not None and limit.key_size == limit.size:
-        others = f"That key has a size of its own, {limit.key_size}. {others}".rstrip()
+        others = f"That key has a size of its own, {limit.key_size}{burst_phrase(limit.key_burst)}. {others}".rstrip()
     another = "another" if limit.left is None else "at least another"
     until = (
         ""

@@ -12,7 +12,7 @@ from rota._utils.dataclass_view import like_dataclass
 from rota.model import NEVER, LimitRow
 from rota.rules.limits import overridden
 from rota.rules.limits.admission import Usage, next_start, opens_at, units_in_use
-from rota.rules.limits.sizes import Rate, Size
+from rota.rules.limits.sizes import Rate, Size, own_burst
 
 
 @like_dataclass
@@ -63,6 +63,10 @@ class LimitStatus(Struct, frozen=True):
     """The size that was set for this key, if any."""
     pause: LimitPause | None = None
     """Its pause, or `None` if it is not paused."""
+    set_burst: int | None = None
+    """The own burst of the run-time override, if any."""
+    key_burst: int | None = None
+    """The own burst of the size that was set for this key, if any."""
 
 
 def limit_status(
@@ -111,7 +115,14 @@ def limit_status(
         left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
         key_size=None if key_size is None else str(key_size),
         pause=_pause_of(row, now),
+        set_burst=own_burst(override),
+        key_burst=own_burst(key_size),
     )
+
+
+def burst_phrase(burst: int | None) -> str:
+    """Return the words that follow the size of an override in a message."""
+    return "" if burst is None else f" with a burst of {burst}"
 
 
 def _pause_of(row: LimitRow, now: Micros) -> LimitPause | None:

@@ -137,6 +137,8 @@ class Recipes:
         app.pause_task(self.report)
         self.report.enqueue("acme")
         assert (drain(), app.resume_task(self.report), len(drain())) == ([], True, 1)
+        app.declare()
+        assert (sum(app.purge(succeeded=0).values()), app.quiet_workers("*")) == (1, [])
 
     def test_hook_of_one_task(self):
         self.hooked.enqueue()

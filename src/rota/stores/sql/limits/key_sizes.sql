@@ -41,7 +41,7 @@ delete from rota_key_sizes where (name, key) in (select name, key from ({size_en
 insert into rota_resizes (name, key) select name, key from ({size_entries}) as e
 
 -- fragment: any_resize
-(select id from rota_resizes order by id limit 1) is not null
+(select min(id) from rota_resizes) is not null
 
 -- name: take_resizes
 -- Delete the first noted keys, and return them.
