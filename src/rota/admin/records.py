@@ -103,7 +103,9 @@ def limit_record(limit: LimitStatus) -> Record:
         "size": limit.size,
         "declared": limit.declared,
         "set": limit.set,
+        "set_burst": limit.set_burst,
         "key_size": limit.key_size,
+        "key_burst": limit.key_burst,
         "running": limit.running,
         "held": limit.held,
         "full": limit.full,
@@ -112,6 +114,10 @@ def limit_record(limit: LimitStatus) -> Record:
         "opens_at": iso_timestamp(limit.opens_at),
         "started_at": iso_timestamp(limit.started_at),
         "closed_until": iso_timestamp(limit.closed_until),
+        "paused": limit.pause is not None,
+        "paused_at": iso_timestamp(limit.pause.at) if limit.pause else None,
+        "paused_until": iso_timestamp(limit.pause.until) if limit.pause else None,
+        "paused_by": limit.pause.by if limit.pause else None,
     }
 
 

@@ -114,7 +114,7 @@ select min(due) from rota_jobs where {is_scheduled} and due < :never
 select min(expires_at) from rota_jobs where {may_expire}
 
 -- name: next_due
--- One row with six columns:
+-- One row with seven columns:
 --
 --   1. When the next scheduled job is due.
 --   2. When the next waiting job expires.
@@ -122,7 +122,8 @@ select min(expires_at) from rota_jobs where {may_expire}
 --   4. Whether links are to be settled.
 --   5. When the next run of a stored schedule is due.
 --   6. Whether the caller must set a timer for the times in columns 1 and 2.
-select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers})
+--   7. Whether a caller's transaction has changed sizes whose held jobs are still to be rechecked.
+select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers}), ({any_resize})
 
 -- name: lock_expired
 -- The waiting jobs whose expiry time has come.
@@ -233,14 +234,14 @@ rollback to savepoint rota_lock
 -- Six flags:
 --
 -- 1: whether a partition's recheck is over two minutes ahead. That means that the clock was set back, because claims set a
--- recheck at most one minute ahead.
+-- recheck at most one minute ahead, unless the partition is paused.
 --
 -- 2 and 3: whether a schedule has expired, and whether a lasting key has.
 --
 -- 4 and 5: whether the task index and the held index can be dropped. Only SQLite overrides these two fragments.
 --
 -- 6: whether there are rows for locking sequences. Only Postgres has them.
-select exists (select 1 from rota_rooms where look_at > :now + 120000000),
+select {has_recheck_too_far_ahead},
        exists (select 1 from rota_schedules where keep_until < :now),
        exists (select 1 from rota_keys where expires_at <= :now),
        {has_unneeded_task_index},

@@ -257,6 +257,10 @@ create table rota_rooms (
     used real,
     -- The cost of a held job that cheaper jobs must not overtake.
     wanted bigint,
+    -- The last pause of a partition. A pause also sets `closed_until`, which is all that claims obey.
+    paused_at integer,
+    paused_until integer,
+    paused_by text,
     primary key (name, key)
 );
 
@@ -264,10 +268,15 @@ create index rota_rooms_look on rota_rooms (look_at) where look_at is not null;
 
 create index rota_rooms_opens on rota_rooms (opens_at) where opens_at is not null;
 
+create index rota_rooms_paused on rota_rooms (paused_until) where paused_until is not null;
+
 -- The sizes that were set at run time.
 create table rota_limits (
     name text primary key,
-    size text not null
+    size text not null,
+    -- The own burst of an override. It applies while `size` is the size in `burst_for`, because 0.11 changes `size` alone.
+    burst integer,
+    burst_for text
 );
 
 -- The queues that someone paused; without `paused_until` until someone resumes them. A pause whose time is over counts for nothing.
@@ -399,6 +408,8 @@ create table rota_key_sizes (
     name text not null,
     key text not null,
     size text not null,
+    burst integer,
+    burst_for text,
     primary key (name, key)
 ) without rowid;
 
@@ -406,6 +417,14 @@ create table rota_key_sizes (
 create table rota_pruning (
     id integer primary key,
     positions text not null
+);
+
+-- The sizes that callers' transactions have changed, until `promote` has rechecked their held jobs. `key` is empty for a whole
+-- limit.
+create table rota_resizes (
+    id integer primary key,
+    name text not null,
+    key text not null
 );
 
 create trigger rota_count_insert after insert on rota_history begin

@@ -86,7 +86,7 @@ class ProblemKind(StrEnum):
     """A due job, or the next job of a moving sequence, has waited longer than `max_wait`. Critical, with some exceptions for
     a backlog that shrinks or ends soon."""
     PAUSED = "paused", Subject.THRESHOLD
-    """A queue or task has been paused longer than `max_pause`. Critical if due jobs wait."""
+    """A queue, task, limit or key has been paused longer than `max_pause`. Critical if due jobs wait."""
     VERSIONS = "versions"
     """Workers with different Rota versions have been running together for an hour, which is longer than a deploy takes.
     Always a warning."""

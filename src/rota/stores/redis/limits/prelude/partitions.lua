@@ -4,7 +4,8 @@
 -- - `running` and `held`: the numbers of jobs. A count of zero is deleted.
 -- - A queue, NUL and a task: the number of held jobs of that queue and task.
 -- - `started` and `keep`: the time of the last start, and until when that time must be kept.
--- - `closed`: the end of a cooldown.
+-- - `closed`: the end of a cooldown or a pause.
+-- - `paused_at`, `paused_until` and `paused_by`: the last pause, which may have ended. Only `closed` holds jobs.
 -- - `used` and `wanted`: a rate's units in use right after the last start, and the cost of a job that the rate holds; see
 --   `rota.rules.limits.admission.Usage`.
 --
@@ -17,6 +18,14 @@ local Partitions = {}
 
 local partition_deltas = {} -- buffered count changes by partition and field
 local to_recheck = {} -- partitions that may have capacity
+
+-- A partition with held jobs is rechecked at least this often, unless it is paused.
+local RECHECK_INTERVAL = 60000000
+
+local MAX_FAR_RECHECKS = 100 -- the most rechecks of one limit that `Partitions.clock_was_set_back` examines
+
+-- The partitions that have had a pause, by the end of their last one. A member may outlive its partition until pruning.
+local PARTITION_PAUSES = base .. ':room_pauses'
 
 -- Return the string that identifies the partition of a permit. A permit is [limit name, key].
 function Partitions.name(permit) return permit[1] .. '\0' .. permit[2] end
@@ -101,14 +110,31 @@ function Partitions.flush()
   partition_deltas, to_recheck = {}, {}
 end
 
--- Have claims recheck all those partitions of one limit that hold jobs.
+-- Return the time from which a recheck is later than any claim would set, unless its partition is paused.
+function Partitions.far_ahead() return string.format('%.0f', now + 2 * RECHECK_INTERVAL) end
+
+-- Return whether a recheck of this limit is far ahead, and no pause explains that.
+function Partitions.clock_was_set_back(name)
+  local far = call('ZRANGEBYSCORE', rechecks_key(name), Partitions.far_ahead(), '+inf', 'WITHSCORES', 'LIMIT', 0, MAX_FAR_RECHECKS)
+  for at = 1, #far, 2 do
+    local paused_until = call('HGET', partition_key(Partitions.name({name, far[at]})), 'paused_until')
+    if tonumber(far[at + 1]) > (tonumber(paused_until) or 0) then return true end
+  end
+  return false
+end
+
+-- Have claims recheck all those partitions of one limit that hold jobs. Those with a long pause are left out, because their
+-- rechecks could requeue no job, and there may be very many.
 function Partitions.recheck_limit(name)
   local key = rechecks_key(name)
-  if call('EXISTS', key) == 1 then
+  if call('EXISTS', key) == 0 then return end
+  if call('ZCOUNT', key, Partitions.far_ahead(), '+inf') == 0 or Partitions.clock_was_set_back(name) then
     -- The weight 0 sets every recheck time to 0, so one command makes all partitions due.
     call('ZUNIONSTORE', key, 1, key, 'WEIGHTS', 0)
-    notify()
+  else
+    for _, member in ipairs(call('ZRANGEBYSCORE', key, '(0', '(' .. Partitions.far_ahead())) do call('ZADD', key, 0, member) end
   end
+  notify()
 end
 
 -- Have claims recheck the partitions of every limit. This is needed when a worker joins or leaves, for example, because that
@@ -130,6 +156,14 @@ function Partitions.retain(partition, keep, ...)
   call('ZADD', PARTITION_EXPIRY, 'GT', keep, partition)
 end
 
+-- Index the end of a partition's pause, and keep the partition until `closed`, or for as long as its last start counts. This
+-- may shorten the time for which an earlier pause has kept it.
+function Partitions.record_pause(partition, ends_at, closed)
+  local keep = tonumber(call('HGET', partition_key(partition), 'keep')) or 0
+  call('ZADD', PARTITION_PAUSES, ends_at, partition)
+  call('ZADD', PARTITION_EXPIRY, math.max(keep, closed), partition)
+end
+
 function Partitions.set_or_delete(partition, field, value)
   if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
 end
@@ -141,8 +175,29 @@ local KEY_SIZES = base .. ':key_sizes'
 -- Whether KEY_SIZES exists; nil until this script has checked.
 local has_key_sizes
 
--- Return the size of a partition's key as text, or nil. A key in double quotes that has no size is looked up again without the
--- quotes; see `rota.rules.limits.key_text.spellings`.
+-- The own bursts of overrides: [size as text, burst] by partition. The key of a whole limit is empty. A burst applies only to
+-- the size that it was set with, because a process of 0.11 changes a size without it.
+local BURSTS = base .. ':bursts'
+
+-- Return the own burst of an override that has this size, or nil.
+function Partitions.burst(name, key, size)
+  local record = call('HGET', BURSTS, Partitions.name({name, key}))
+  if not record then return nil end
+  local burst_for, burst = unpack(cmsgpack.unpack(record))
+  if burst_for == size then return burst end
+  return nil
+end
+
+function Partitions.set_burst(name, key, size, burst)
+  if size and burst then
+    call('HSET', BURSTS, Partitions.name({name, key}), cmsgpack.pack({size, burst}))
+  else
+    call('HDEL', BURSTS, Partitions.name({name, key}))
+  end
+end
+
+-- Return the size of a partition's key as text, or nil, and its own burst. A key in double quotes that has no size is looked
+-- up again without the quotes; see `rota.rules.limits.key_text.spellings`.
 function Partitions.key_size(name, key)
   if key == '' then return nil end
   if has_key_sizes == nil then has_key_sizes = call('EXISTS', KEY_SIZES) == 1 end
@@ -152,19 +207,22 @@ function Partitions.key_size(name, key)
     local prefix = name .. '\0' .. each
     -- This range has the members that begin with `prefix` and NUL.
     local found = call('ZRANGEBYLEX', KEY_SIZES, '[' .. prefix .. '\0', '(' .. prefix .. '\1')[1]
-    if found then return found:sub(#prefix + 2) end
+    if found then
+      local size = found:sub(#prefix + 2)
+      return size, Partitions.burst(name, each, size)
+    end
   end
 end
 
 -- Return a partition's current state.
 function Partitions.read(partition)
   local name, key = Partitions.split(partition)
-  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted')
-  local running, held, started, closed, used, wanted = unpack(found, 1, 6)
+  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted', 'paused_until')
+  local running, held, started, closed, used, wanted, paused_until = unpack(found, 1, 7)
   held = tonumber(held) or 0
   return {
     name = name, key = key, running = tonumber(running) or 0, held = held, started = tonumber(started),
-    closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted),
+    closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted), paused_until = tonumber(paused_until),
     recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
   }
 end
