@@ -11,6 +11,7 @@ from rota.admin import history
 from rota.model import Count, State, Unfinished
 from rota.rules.sequences import wait_of
 from rota.stores.base import Store
+from rota.stores.previews import previews
 from rota.stores.shared.resumes import resume_times
 
 MAX_HEADS = 1_000
@@ -59,11 +60,21 @@ def ordered_backlog(store: Store, counts: Iterable[Count | Unfinished], now: Mic
     pauses = store.pauses()
     paused = {pause.queue for pause in pauses if pause.until is None or pause.until > now}
     resumed = resume_times(store, pauses, now)
-    loads = [
-        SequenceLoad(each.head.id, each.queue, each.task, each.jobs, wait_of(each, paused, resumed, now))
-        for each in sample.backlogs
-    ]
+    pause_ends = _limit_pause_ends(store, [each.head.id for each in sample.backlogs if each.head.state is State.HELD])
+    loads = []
+    for each in sample.backlogs:
+        wait = min(wait_of(each, paused, resumed, now), max(0, now - pause_ends.get(each.head.id, 0)))
+        loads.append(SequenceLoad(each.head.id, each.queue, each.task, each.jobs, wait))
     return OrderedBacklog(loads, sample.is_partial)
+
+
+def _limit_pause_ends(store: Store, held: Sequence[str]) -> dict[str, Micros]:
+    """Return, by the id of a held job, when the last pause of its partition ends or has ended."""
+    if not held:
+        return {}
+    holders = {job.id: job.held_by for job in previews(store).get(held) if job.held_by is not None}
+    ends = {(row.name, row.key): row.paused_until for row in store.find_partitions(list(set(holders.values())))}
+    return {id: ends.get(partition) or 0 for id, partition in holders.items()}
 
 
 def mean_run_times(store: Store, now: Micros) -> dict[str, Micros]:

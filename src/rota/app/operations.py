@@ -29,6 +29,7 @@ from rota.rules.tenants import scoped_name
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.tasks.app_protocol import App
+from rota.tasks.current_job import running_job
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.hooks.registry import Hooks
 from rota.tasks.job import Job, not_found
@@ -583,9 +584,10 @@ class Operations:
         A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
         later.
 
-        A pause and a resume commit with the caller's transaction, like `set_limit`.
+        A pause and a resume commit with the caller's transaction, like `set_limit`. In a job, a pause takes effect at once,
+        so that the task can raise next.
         """
-        admin.queues.pause(self._store_for_writes("pause"), queue, until, by, self.now())
+        admin.queues.pause(self._store_for_pause("pause"), queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(cast("App", self), queue))
 
     apause = async_variant(pause)
@@ -611,7 +613,7 @@ class Operations:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self._store_for_writes("pause_task"), name := task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._store_for_pause("pause_task"), name := task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(cast("App", self), name))
 
     apause_task = async_variant(pause_task)
@@ -685,6 +687,9 @@ class Operations:
         self._client.refuse_tenant()
         return writes.store_in_transaction(self._client, connection, method)
 
+    def _store_for_pause(self, method: str) -> Store:
+        return self._store_for_writes(method) if running_job() is None else self._admin_store
+
     def pause_limit(
         self, name: str, until: datetime | timedelta | float | str | None = None, *, key: object = ..., by: str | None = None
     ) -> None:
@@ -694,7 +699,7 @@ class Operations:
         value of the limit's key function, and needs no job yet. `by` records who paused it. A second pause replaces the first,
         and no cooldown shortens it.
 
-        Raises `ConfigError` for an unknown limit, inside a transaction of the caller, and without `key` if the limit has keys.
+        Raises `ConfigError` for an unknown limit, in a transaction outside a job, and without `key` if the limit has keys.
         To stop the jobs of all keys, use `pause_task`.
 
         >>> from rota import Limit
@@ -706,7 +711,7 @@ class Operations:
         ([('"acme"', 'Ada')], True)
         >>> app.close()
         """
-        store = self._store_outside_transaction("pause_limit")
+        store = self._store_outside_transaction("pause_limit") if running_job() is None else self._admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
         admin.queues.warn(admin.pauses.pause(store, self._limit_registry, name, stored, until, by, self.now()))
 
@@ -716,7 +721,7 @@ class Operations:
         """End the pause and the cooldown of a limit or of one key, and return whether there was either.
 
         A job that asked for a cooldown keeps its own delay until you call `Job.retry`. A warning in the log names such jobs.
-        Raises like `pause_limit`.
+        Raises like `pause_limit`, and in a job's transaction too.
         """
         store = self._store_outside_transaction("resume_limit")
         stored = None if key is ... else admin.key_sizes.stored_key(key)

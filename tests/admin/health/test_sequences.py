@@ -9,7 +9,7 @@ from click.testing import CliRunner
 
 from admin.health.test_hangs import succeeded
 from dashboard.shop import client_of, text
-from rota import Job, Retry, Rota
+from rota import Job, Limit, Retry, Rota
 from rota._utils.clock import SECOND
 from rota.admin import sequences
 from rota.admin.records import explanation_record, queue_record
@@ -95,6 +95,20 @@ def test_wait_of_a_sequence_counts_from_the_resume_of_its_head_or_next_job(clock
     assert late(clocked) == []
     clock.forward(1)
     assert late(clocked) == [("critical", 1)]
+
+
+@pytest.mark.all_stores
+def test_sequence_behind_a_paused_key_waits_only_from_the_resume(clocked: Rota, clock: Clock) -> None:
+    deliver = clocked.task(name="deliver", rate=Limit("1/d", name="api", key=lambda to: to))(lambda to: None)
+    deliver.using(sequence="s").enqueue_many([("acme",)] * 3)
+    clocked.drain()
+    clocked.pause_limit("api", 3_600, key="acme")
+    clock.forward(3_000)
+    assert late(clocked) == []
+    clock.forward(660)
+    assert late(clocked) == []
+    clock.forward(1)
+    assert [jobs for _severity, jobs in late(clocked)] == [1]
 
 
 def test_late_sequence_is_a_warning_if_its_own_backlog_runs_within_the_limit(clocked: Rota, clock: Clock) -> None:

@@ -101,14 +101,22 @@ def test_writes_follow_a_declared_transaction(sqlite_shop: Shop, where: str) -> 
 
     @app.task(name="upgrade", queue="plans")
     def upgrade(commit: bool) -> None:
+        app.pause("default")  # on the store's own file, the open transaction would block a pause
         db.get()
-        write_all(app)
+        if where == "elsewhere":
+            app.pause_task("send_receipt")
+        for method, args, options in WRITES:
+            if not method.startswith("pause"):
+                getattr(app, method)(*args, **options)
         with pytest.raises(ConfigError, match=r"purge cannot join.*before you open the transaction"):
             app.purge()
         if not commit:
             raise Abandon("undone")
 
-    for commit, status, expected in ((False, "failed", BEFORE), (True, "succeeded", AFTER)):
+    # A job's pause takes effect at once, because the task usually raises next.
+    paused = ["send_receipt"] if where == "elsewhere" else []
+    undone, done = (*BEFORE[:2], ["default", "old"], ["deliver", *paused], 1), (*AFTER[:3], paused, 0)
+    for commit, status, expected in ((False, "failed", undone), (True, "succeeded", done)):
         job = upgrade.enqueue(commit)
         app.drain(["plans"])
         assert (job.refresh().status, stored(app)) == (status, expected)
