@@ -98,7 +98,7 @@ def test_an_ignored_cancellation_is_reported(clocked: Rota, clock: Clock, by_ope
     assert found(clocked) == []
     clock.forward(1)
     assert found(clocked) == [("ignored-cancel", job.id)]
-    for remedy in ("checks should_stop", "ends the attempt at 2030-01-01 00:15:00", "restart worker w", "isolated=True"):
+    for remedy in ("raise_if_stopping", "ends the attempt at 2030-01-01 00:15:00", "restart worker w", "isolated=True"):
         assert remedy in explained(clocked, job)
 
 
