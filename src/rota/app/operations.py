@@ -29,7 +29,6 @@ from rota.rules.tenants import scoped_name
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.tasks.app_protocol import App
-from rota.tasks.current_job import running_job
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
 from rota.tasks.hooks.registry import Hooks
 from rota.tasks.job import Job, not_found
@@ -233,53 +232,48 @@ class Operations:
         With `wait`, this returns when they have finished, or raises `WaitTimeout` after `timeout`. It raises `RotaError` if a
         worker loses its lease or is resumed meanwhile.
 
-        Raises `ConfigError` for an unknown name, and inside a transaction of the caller. If a worker takes no requests, such as
-        that of `drain`, this asks the others and raises `NotSupported` without waiting.
+        Raises `ConfigError` for an unknown name. If a worker takes no requests, such as that of `drain`, this asks the others
+        and raises `NotSupported` without waiting.
 
         >>> with Rota("memory://") as app:
         ...     app.quiet_workers("*", wait=True, timeout="10m")
         []
         """
-        self._check_may_steer("quiet_workers")
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     def resume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
-        self._check_may_steer("resume_workers")
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
         """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
-        self._check_may_steer("stop_workers")
+        self._client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
 
     async def aquiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `quiet_workers`."""
-        await self._in_thread(partial(self._check_may_steer, "quiet_workers"))
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     async def aresume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `resume_workers`."""
-        await self._in_thread(partial(self._check_may_steer, "resume_workers"))
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     async def astop_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `stop_workers`."""
-        await self._in_thread(partial(self._check_may_steer, "stop_workers"))
+        await self._in_thread(self._client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
-
-    def _check_may_steer(self, method: str) -> None:
-        """A request cannot join a transaction: it would lock the workers' rows, and their heartbeats would wait."""
-        self._client.refuse_tenant()
-        writes.refuse_in_transaction(self._client, method)
 
     def explain(self, id: str | UUID) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""
@@ -584,10 +578,9 @@ class Operations:
         A queue that no job, task or worker names is paused too, with a warning. `"*"` includes queues that get their first job
         later.
 
-        A pause and a resume commit with the caller's transaction, like `set_limit`. In a job, a pause takes effect at once,
-        so that the task can raise next.
+        A pause and a resume take effect at once, also in a transaction, so that they can surround its work.
         """
-        admin.queues.pause(self._store_for_pause("pause"), queue, until, by, self.now())
+        admin.queues.pause(self._admin_store, queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(cast("App", self), queue))
 
     apause = async_variant(pause)
@@ -597,7 +590,7 @@ class Operations:
 
         `"*"` ends the pause of all queues, but not those of single ones. Until then, a resumed queue stays paused.
         """
-        was_paused = admin.queues.resume(self._store_for_writes("resume"), queue, self.now())
+        was_paused = admin.queues.resume(self._admin_store, queue, self.now())
         admin.queues.warn(admin.queues.resume_warning(cast("App", self), queue))
         return was_paused
 
@@ -613,14 +606,14 @@ class Operations:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self._store_for_pause("pause_task"), name := task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._admin_store, name := task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(cast("App", self), name))
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return admin.queues.resume_task(self._store_for_writes("resume_task"), task_name(task), self.now())
+        return admin.queues.resume_task(self._admin_store, task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
@@ -681,14 +674,11 @@ class Operations:
     aset_limits = async_variant(set_limits)
 
     def _store_for_writes(self, method: str) -> Store:
-        """Return the store for an override or a pause, which follows the caller's transaction if there is one."""
+        """Return the store for an override, which follows the caller's transaction if there is one."""
         if self.eager or (connection := self._client.joined_connection(None)) is None:
             return self._admin_store
         self._client.refuse_tenant()
         return writes.store_in_transaction(self._client, connection, method)
-
-    def _store_for_pause(self, method: str) -> Store:
-        return self._store_for_writes(method) if running_job() is None else self._admin_store
 
     def pause_limit(
         self, name: str, until: datetime | timedelta | float | str | None = None, *, key: object = ..., by: str | None = None
@@ -699,8 +689,8 @@ class Operations:
         value of the limit's key function, and needs no job yet. `by` records who paused it. A second pause replaces the first,
         and no cooldown shortens it.
 
-        Raises `ConfigError` for an unknown limit, in a transaction outside a job, and without `key` if the limit has keys.
-        To stop the jobs of all keys, use `pause_task`.
+        Raises `ConfigError` for an unknown limit, and without `key` if the limit has keys: to stop the jobs of all keys, use
+        `pause_task`. Like `pause`, it takes effect at once, also in a transaction.
 
         >>> from rota import Limit
         >>> app = Rota("memory://")
@@ -711,7 +701,7 @@ class Operations:
         ([('"acme"', 'Ada')], True)
         >>> app.close()
         """
-        store = self._store_outside_transaction("pause_limit") if running_job() is None else self._admin_store
+        store = self._admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
         admin.queues.warn(admin.pauses.pause(store, self._limit_registry, name, stored, until, by, self.now()))
 
@@ -721,9 +711,9 @@ class Operations:
         """End the pause and the cooldown of a limit or of one key, and return whether there was either.
 
         A job that asked for a cooldown keeps its own delay until you call `Job.retry`. A warning in the log names such jobs.
-        Raises like `pause_limit`, and in a job's transaction too.
+        Raises like `pause_limit`.
         """
-        store = self._store_outside_transaction("resume_limit")
+        store = self._admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
         if not admin.pauses.resume(store, self._limit_registry, name, stored, self.now()):
             return False
@@ -732,11 +722,6 @@ class Operations:
         return True
 
     aresume_limit = async_variant(resume_limit)
-
-    def _store_outside_transaction(self, method: str) -> Store:
-        """Return the store for a change that cannot join the caller's transaction. Raises `ConfigError` if there is one."""
-        writes.refuse_in_transaction(self._client, method)
-        return self._admin_store
 
     def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.

@@ -1,4 +1,7 @@
-"""Makes the app's writes other than those to jobs follow the caller's transaction, or refuses them in it."""
+"""Makes the app's writes other than those to jobs follow the caller's transaction, or refuses them in it.
+
+Pauses and requests to workers are made at once instead, because a caller may surround its transaction's work with them.
+"""
 
 from __future__ import annotations
 
@@ -10,7 +13,6 @@ from rota._utils.clock import Micros
 from rota.app import changes
 from rota.app.client_protocol import ClientProtocol
 from rota.errors import ConfigError
-from rota.model import SeriesRow
 from rota.model.lasting_keys import LastingKey
 from rota.model.limits import KeySize
 from rota.rules.limits.sizes import Size
@@ -21,7 +23,7 @@ from rota.stores.transactions.deferred import DeferredCall, after_commit_of
 
 
 def store_in_transaction(client: ClientProtocol, connection: object, method: str) -> Store:
-    """Return a store whose overrides, pauses and released keys commit with this connection's transaction.
+    """Return a store whose overrides and released keys commit with this connection's transaction.
 
     If the store is elsewhere, they are written after the commit. Raises `ConfigError` if neither is possible.
     """
@@ -93,19 +95,3 @@ class _AfterCommit:
 
     def delete_key(self, key: LastingKey) -> None:
         self._defer(partial(self._store.delete_key, key))
-
-    def pause(
-        self, queue: str, until: Micros | None = None, span: Micros | None = None, by: str = "", now: Micros | None = None
-    ) -> None:
-        self._defer(partial(self._store.pause, queue, until, span, by, now))
-
-    def resume(self, queue: str, now: Micros | None = None) -> bool:
-        """Return whether the queue is paused before the commit."""
-        was_paused = queue in self._store.paused(now).queues
-        self._defer(partial(self._store.resume, queue, now))
-        return was_paused
-
-    def put_series(self, row: SeriesRow) -> int:
-        """Record the time of a resume. The length of the series is not known yet."""
-        self._defer(partial(self._store.put_series, row))
-        return 0

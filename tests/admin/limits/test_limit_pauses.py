@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import sqlite3
-from contextlib import closing
 from typing import Any
 
 import pytest
@@ -86,16 +84,6 @@ def test_a_pause_that_would_hold_no_job_is_refused(clocked: Rota, name: str, opt
     with pytest.raises(ConfigError, match=error):
         clocked.pause_limit(name, **options)
     assert clocked.store.paused_partitions(clocked.now()) == []
-
-
-def test_a_pause_and_a_resume_are_refused_in_a_transaction(sqlite_tables: Any, tmp_path: Any) -> None:
-    path = tmp_path / "jobs.db"
-    path.write_bytes(sqlite_tables.read_bytes())
-    with Rota(f"sqlite:///{path}") as app, closing(sqlite3.connect(path)) as connection:
-        keyed(app)
-        for method in (app.pause_limit, app.resume_limit):
-            with app.within(connection), pytest.raises(ConfigError, match="a rollback would not undo it"):
-                method("api", key="a")
 
 
 @pytest.mark.all_stores

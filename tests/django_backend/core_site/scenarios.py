@@ -186,22 +186,21 @@ def store_fails_at_commit():
 
 def overrides_follow_the_transaction():
     def stored():
-        return list(app.store.overrides()), list(app.paused_tasks())
+        return list(app.store.overrides())
 
     def write():
         app.set_limit("plans", "1/m")
-        app.pause_task("upgrade")
 
     app.task(name="upgrade", rate=Limit("9/m", name="plans"))(lambda: None)
     with suppress(ZeroDivisionError), transaction.atomic():
         write()
         assert "on_commit" in raises(ConfigError, app.purge)
         raise ZeroDivisionError
-    assert stored() == ([], [])
+    assert stored() == []
     with transaction.atomic():
         write()
         transaction.on_commit(app.purge)
-    assert stored() == (["plans"], ["upgrade"])
+    assert stored() == ["plans"]
 
 
 def schedule_in_a_request():

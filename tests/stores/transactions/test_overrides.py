@@ -1,4 +1,4 @@
-"""Overrides, pauses and released keys follow the caller's transaction. The app's other writes are refused in one."""
+"""Overrides and released keys follow the caller's transaction. Pauses take effect at once, and other writes are refused."""
 
 from __future__ import annotations
 
@@ -6,7 +6,6 @@ import asyncio
 import sqlite3
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, closing, suppress
-from datetime import UTC, datetime
 from inspect import isawaitable
 from typing import Any
 
@@ -35,32 +34,25 @@ def declare_deliver(app: Rota) -> Any:
 
 
 def prepare(app: Rota) -> None:
-    """Store what `WRITES` clears, resumes and releases."""
+    """Store what `WRITES` clears and releases."""
     declare_deliver(app).using(key="order-1", key_until="forever").enqueue(0)
     app.set_limit("api", "9/m", key=9)
     app.store.set_key_sizes([KeySize("of another app", '"a"', "1")])
-    app.pause("old")
-    app.pause_task("deliver")
 
 
 WRITES: list[tuple[str, tuple[object, ...], dict[str, object]]] = [
     ("set_limit", ("api", "2/m"), {"burst": 3}),
     ("set_limit", ("of another app", 4), {"key": "b"}),
     ("set_limits", ("api", {7: "7/m", 9: None}), {}),
-    ("pause", ("default", datetime(2100, 1, 1, tzinfo=UTC)), {}),
-    ("resume", ("old",), {}),
-    ("pause_task", ("send_receipt",), {}),
-    ("resume_task", ("deliver",), {}),
     ("release_key", ("deliver", "order-1"), {}),
 ]
-BEFORE = ([], ["9", '"a"'], ["old"], ["deliver"], 1)
-AFTER = (["api"], ["7", '"a"', '"b"'], ["default"], ["send_receipt"], 0)
+BEFORE = ([], ["9", '"a"'], 1)
+AFTER = (["api"], ["7", '"a"', '"b"'], 0)
 
 
 def stored(app: Rota) -> tuple[object, ...]:
     keys = [each.key for each in app.store.list_key_sizes(10)]
-    queues = [each.name for each in app.queues() if each.paused]
-    return list(app.store.overrides()), keys, queues, list(app.paused_tasks()), len(app.lasting_keys())
+    return list(app.store.overrides()), keys, len(app.lasting_keys())
 
 
 def write_all(app: Rota) -> list[object]:
@@ -101,22 +93,14 @@ def test_writes_follow_a_declared_transaction(sqlite_shop: Shop, where: str) -> 
 
     @app.task(name="upgrade", queue="plans")
     def upgrade(commit: bool) -> None:
-        app.pause("default")  # on the store's own file, the open transaction would block a pause
         db.get()
-        if where == "elsewhere":
-            app.pause_task("send_receipt")
-        for method, args, options in WRITES:
-            if not method.startswith("pause"):
-                getattr(app, method)(*args, **options)
+        write_all(app)
         with pytest.raises(ConfigError, match=r"purge cannot join.*before you open the transaction"):
             app.purge()
         if not commit:
             raise Abandon("undone")
 
-    # A job's pause takes effect at once, because the task usually raises next.
-    paused = ["send_receipt"] if where == "elsewhere" else []
-    undone, done = (*BEFORE[:2], ["default", "old"], ["deliver", *paused], 1), (*AFTER[:3], paused, 0)
-    for commit, status, expected in ((False, "failed", undone), (True, "succeeded", done)):
+    for commit, status, expected in ((False, "failed", BEFORE), (True, "succeeded", AFTER)):
         job = upgrade.enqueue(commit)
         app.drain(["plans"])
         assert (job.refresh().status, stored(app)) == (status, expected)
@@ -129,7 +113,6 @@ def test_writes_to_a_store_elsewhere_wait_for_djangos_commit(sqlite_shop: Shop) 
         write_all(app)
         app.declare()
         assert (stored(app), app.store.declarations()) == (BEFORE, [])
-        assert (app.resume("old"), app.resume("other")) == (True, False)
         with pytest.raises(ConfigError, match="is a rate"):
             app.set_limit("api", 5)
     assert (stored(app), len(app.store.declarations())) == (AFTER, 2)
@@ -145,14 +128,24 @@ def test_a_write_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> Non
     assert stored(app) == BEFORE
 
 
-@pytest.mark.parametrize("method", ["purge", "declare", "quiet_workers", "resume_workers", "stop_workers"])
+@pytest.mark.parametrize("method", ["purge", "declare"])
 def test_a_write_that_never_joins_is_refused_in_a_scope(sqlite_shop: Shop, method: str) -> None:
-    app, args = sqlite_shop.app, ["*"] if method.endswith("workers") else []
+    app = sqlite_shop.app
     with closing(sqlite3.connect(sqlite_shop.url.removeprefix("sqlite:///"))) as connection, app.within(connection):
         with pytest.raises(ConfigError, match=f"{method} cannot join.*after your commit"):
-            getattr(app, method)(*args)
+            getattr(app, method)()
         with pytest.raises(ConfigError, match=f"{method} cannot join"):
-            asyncio.run(getattr(app, f"a{method}")(*args))
+            asyncio.run(getattr(app, f"a{method}")())
+
+
+def test_a_pause_can_surround_the_work_of_a_transaction(postgres_shop: Shop) -> None:
+    app = postgres_shop.app
+    with psycopg.connect(postgres_shop.url) as connection, app.within(connection):
+        app.pause_task("deliver")
+        assert list(app.paused_tasks()) == ["deliver"]
+        app.resume_task("deliver")
+        connection.rollback()
+    assert app.paused_tasks() == {}
 
 
 def test_an_open_override_locks_no_partition(postgres_shop: Shop) -> None:

@@ -182,23 +182,6 @@ def test_map_refuses_a_task_without_results_or_with_a_unique_key(app):
         inverse_of(app).using(key="one").map([1, 2])
 
 
-def test_a_block_that_never_iterates_raises_unless_the_input_is_empty_or_it_has_raised(app):
-    inverse = inverse_of(app)
-
-    async def leave(items):
-        async with inverse.amap(items):
-            pass
-
-    with pytest.raises(ConfigError, match="never iterated"), inverse.map([1]):
-        pass
-    with pytest.raises(ConfigError, match="never iterated"):
-        asyncio.run(leave([1]))
-    with inverse.map(iter([])):
-        asyncio.run(leave([]))
-    with pytest.raises(KeyError), inverse.map([1]):
-        raise KeyError
-
-
 @pytest.mark.slow
 def test_a_map_that_is_dropped_or_has_no_worker_logs_a_warning(app, caplog, monkeypatch):
     inverse = inverse_of(app)

@@ -4,10 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncGenerator, Generator
 from contextlib import aclosing, closing
-from typing import TYPE_CHECKING, Any, Self, TypeVar
-
-if TYPE_CHECKING:
-    from rota.tasks.map.run import Map
+from typing import Any, Self, TypeVar
 
 R_co = TypeVar("R_co", covariant=True)
 
@@ -15,9 +12,8 @@ R_co = TypeVar("R_co", covariant=True)
 class MapResults(Generator[R_co, None, None]):
     """The results of `map`. The end of a `with` block, like `close`, cancels the jobs that are still waiting."""
 
-    def __init__(self, call: Map) -> None:
-        self._call = call
-        self._pairs: Generator[tuple[Any, R_co], None, None] = call.pairs()
+    def __init__(self, pairs: Generator[tuple[Any, R_co], None, None]) -> None:
+        self._pairs = pairs
 
     def with_items(self) -> Generator[tuple[Any, R_co], None, None]:
         """Yield each item with its result. With several iterables, the item is a tuple of their values."""
@@ -33,18 +29,15 @@ class MapResults(Generator[R_co, None, None]):
     def __enter__(self) -> Self:
         return self
 
-    def __exit__(self, kind: object, *_: object) -> None:
+    def __exit__(self, *_: object) -> None:
         self.close()
-        if self._call.is_forgotten(has_failed=kind is not None):
-            self._call.refuse_unless_empty(self._call.items.read())
 
 
 class AsyncMapResults(AsyncGenerator[R_co, None]):
     """The results of `amap`. The end of an `async with` block, like `aclose`, cancels the jobs that are still waiting."""
 
-    def __init__(self, call: Map) -> None:
-        self._call = call
-        self._pairs: AsyncGenerator[tuple[Any, R_co], None] = call.apairs()
+    def __init__(self, pairs: AsyncGenerator[tuple[Any, R_co], None]) -> None:
+        self._pairs = pairs
 
     async def with_items(self) -> AsyncGenerator[tuple[Any, R_co], None]:
         """Yield each item with its result. With several iterables, the item is a tuple of their values."""
@@ -64,7 +57,5 @@ class AsyncMapResults(AsyncGenerator[R_co, None]):
     async def __aenter__(self) -> Self:
         return self
 
-    async def __aexit__(self, kind: object, *_: object) -> None:
+    async def __aexit__(self, *_: object) -> None:
         await self.aclose()
-        if self._call.is_forgotten(has_failed=kind is not None):
-            self._call.refuse_unless_empty(await self._call.items.aread())

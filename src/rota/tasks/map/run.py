@@ -46,16 +46,16 @@ class Window:
 
     def __init__(self, size: int, ordered: bool) -> None:
         self._size, self._ordered = size, ordered
-        self.items: dict[int, Any] = {}
+        self._items: dict[int, Any] = {}
         self._outcomes: dict[int, tuple[Any, RotaError | None]] = {}
         self.read = self.failed = 0
 
     def __len__(self) -> int:
-        return len(self.items)
+        return len(self._items)
 
     @property
     def unfinished(self) -> int:
-        return len(self.items) - len(self._outcomes)
+        return len(self._items) - len(self._outcomes)
 
     def to_read(self, is_held_up: bool) -> int:
         """Return how many items to read now. They are read in bulk, unless the workers may have nothing left."""
@@ -67,7 +67,7 @@ class Window:
     def add(self, item: Item) -> int:
         """Return the item's position. A dict is copied, because an iterable may change and yield the same one again."""
         values = tuple(dict(each) if isinstance(each, dict) else each for each in item)
-        self.items[self.read] = values[0] if len(values) == 1 else values
+        self._items[self.read] = values[0] if len(values) == 1 else values
         self.read += 1
         return self.read - 1
 
@@ -83,7 +83,7 @@ class Window:
         return position if position in self._outcomes else None
 
     def take(self, position: int) -> tuple[Any, Any, RotaError | None]:
-        return self.items.pop(position), *self._outcomes.pop(position)
+        return self._items.pop(position), *self._outcomes.pop(position)
 
 
 class Pace:
@@ -152,28 +152,18 @@ class Map:
 
     def __post_init__(self) -> None:
         task = self.task
-        self.items = Items(task.name, self.iterables)
+        self._items = Items(task.name, self.iterables)
         self._sender = Sender(task, self.options, self.connection)
         self._check()
         self._calls = RowCalls(task.name, task.signature, self.new_job, self.kwargs)
         self._seconds = math.inf if self.timeout is None else to_duration(self.timeout, "timeout") / SECOND
         self._window, self._delay = Window(self.buffersize, self.ordered), Delay(task)
-        self._bar = ProgressBar(task.name, self.items.total) if self.progress else None
+        self._bar = ProgressBar(task.name, self._items.total) if self.progress else None
         self._is_unused = True
 
     def __del__(self) -> None:
         if self._is_unused:
             log.warning("%s.map was never iterated, so it enqueued nothing: loop over it, or use enqueue_many", self.task.name)
-
-    def is_forgotten(self, *, has_failed: bool) -> bool:
-        """End a `with` block, and return whether that has neither iterated nor raised."""
-        was_unused, self._is_unused = self._is_unused, False
-        return was_unused and not has_failed
-
-    def refuse_unless_empty(self, first: Item | None) -> None:
-        if first is not None or self.items.error is not None:
-            message = f"{self.task.name}.map was never iterated, so it enqueued nothing: loop over it, or use enqueue_many"
-            raise ConfigError(message) from self.items.error
 
     def pairs(self) -> Generator[Pair, None, None]:
         self._start()
@@ -181,7 +171,7 @@ class Map:
         with closing(self):
             while self._has_more() or self._window:
                 for _ in self._reads():
-                    self._add(self.items.read())
+                    self._add(self._items.read())
                 self._send()
                 time.sleep(self._pace.until_poll())
                 self._poll()
@@ -199,7 +189,7 @@ class Map:
         try:
             while self._has_more() or self._window:
                 for _ in self._reads():
-                    self._add(await self.items.aread())
+                    self._add(await self._items.aread())
                 await asyncio.shield(working := asyncio.ensure_future(in_thread(self._send)))
                 await asyncio.sleep(self._pace.until_poll())
                 await asyncio.shield(working := asyncio.ensure_future(in_thread(self._poll)))
@@ -246,7 +236,7 @@ class Map:
 
     def _has_more(self) -> bool:
         """Return whether to read further items. The results end at a failure, unless it is to be returned."""
-        return not self.items.has_ended and (self.return_exceptions or not self._window.failed)
+        return not self._items.has_ended and (self.return_exceptions or not self._window.failed)
 
     def _reads(self) -> Iterator[None]:
         """Yield once for each item to read now."""
@@ -277,7 +267,7 @@ class Map:
         except StoreUnavailable as error:  # the jobs are safe, so wait for the store
             self._pace.outage(self.task.name, error)
         if self._bar is not None:
-            total = window.read if self.items.has_ended else None
+            total = window.read if self._items.has_ended else None
             self._bar.update(window.read - window.unfinished, window.failed, total, self._delay.note)
         if not window.unfinished:
             return
@@ -323,5 +313,5 @@ class Map:
             if error is not None and not self.return_exceptions:
                 raise error
             yield item, result if error is None else error
-        if self.items.error is not None and not self._window:
-            raise self.items.error
+        if self._items.error is not None and not self._window:
+            raise self._items.error
