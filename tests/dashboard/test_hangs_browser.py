@@ -53,7 +53,7 @@ def test_a_job_hangs_in_a_socket_call(page: Page, shop: Rota, clock: Clock) -> N
         page.goto(url)
         expect(page.locator("#problems")).to_contain_text("was cancelled, but is still running")
         click(page, "View job", "link")
-        expect(page.locator("#explanation")).to_contain_text("checks should_stop")
+        expect(page.locator("#explanation")).to_contain_text("calls raise_if_stopping")
 
 
 def test_one_queue_starves_another(page: Page, shop: Rota, clock: Clock) -> None:

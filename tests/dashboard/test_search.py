@@ -30,7 +30,7 @@ def apps(memory: Rota) -> Iterator[dict[str, Rota]]:
         ("Order #48214", "#48214", "Order 48214"),
         ("Invoice #48214", "Invoice or #48214", "48214"),
         ("order=48214.", "order=48214.", "order=48214"),
-        ('urgent 48214 ""', "urgent", "48214"),
+        ("urgent 48214", "urgent", "48214"),
     ],
 )
 def test_an_unmatched_term_is_named_and_a_looser_search_finds_the_job(

@@ -5,14 +5,23 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 
-is_dedicated = False
+_is_dedicated = False
+
+
+def is_dedicated() -> bool:
+    return _is_dedicated
+
+
+def set_dedicated(value: bool) -> None:
+    global _is_dedicated
+    _is_dedicated = value
 
 
 @contextmanager
 def dedicated() -> Iterator[None]:
-    global is_dedicated
-    before, is_dedicated = is_dedicated, True
+    before = _is_dedicated
+    set_dedicated(True)
     try:
         yield
     finally:
-        is_dedicated = before
+        set_dedicated(before)

@@ -87,7 +87,7 @@ class Program(v0_2_0.Program):
         store: Any = self.app.store
         found = {
             "keys": store.list_keys(100),
-            "key sizes": store.list_key_sizes(100),
+            "key sizes": [[each.name, each.key, each.size] for each in store.list_key_sizes(100)],
             "retentions": store.retentions(),
             "shows": store.stored_schedules([("show", name) for name in ("bounded", "once", "zoned")]),
         }

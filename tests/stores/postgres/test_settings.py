@@ -46,6 +46,7 @@ def test_no_sql_folds_case_or_has_a_backslash() -> None:
         "0033_lasting_keys",
         "0038_owners",
         "0039_debounce_keys",
+        "0041_sequences_and_limits",
     }  # their functions set standard_conforming_strings themselves
     scripts = {name: "\n".join(queries.statements(text)) for _, name, text in queries.migrations("postgres")}
     unsafe = re.compile(r"\\|\b(lower|upper|initcap)\(|\bilike\b|~\*", re.IGNORECASE)

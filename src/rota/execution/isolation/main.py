@@ -276,7 +276,7 @@ def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequenc
         install_handler(number, _note_signal)
     raise_on_stop(signal.SIGTERM, Terminated)
     lead_tree()
-    worker_process.is_dedicated = True
+    worker_process.set_dedicated(True)
     task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once

@@ -68,7 +68,7 @@ def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
 
 
 def has_url_password(text: str) -> bool:
-    return bool(_url_passwords(text))
+    return isinstance(text, str) and bool(_url_passwords(text))  # SQLite returns a corrupt value as bytes
 
 
 def without_url_passwords(text: str) -> str:

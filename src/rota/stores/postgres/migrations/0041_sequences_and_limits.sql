@@ -70,9 +70,9 @@ alter table rota_key_sizes add column burst integer;
 alter table rota_key_sizes add column burst_for text;
 
 -- The sizes that callers' transactions have changed, until `promote` has rechecked their held jobs. `key` is empty for a whole
--- limit.
+-- limit. The id is random, because logical replication copies no counter.
 create table rota_resizes (
-    id bigint generated always as identity primary key,
+    id text collate "C" primary key default gen_random_uuid()::text,
     name text not null,
     key text not null
 );
