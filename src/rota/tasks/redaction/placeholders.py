@@ -40,7 +40,8 @@ def check_arguments(redactor: Redactor, task: str, payload: str, only: Container
         return
     shown = redactor.arguments(NewJob(id="", task=task, queue="", args=payload))
     names = redactor.positional_names(task, given)
-    for index, value in enumerate(given.pop("*") if isinstance(given.get("*"), list) else ()):
+    positional = given.pop("*") if isinstance(given.get("*"), list) else []
+    for index, value in enumerate(positional):
         if only is not None and index not in only:
             continue
         name = names[index] if names and names[index] else f"argument {index + 1}"

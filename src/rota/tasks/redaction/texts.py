@@ -97,10 +97,11 @@ class Mask:
 
     def add(self, secrets: Iterable[Secret]) -> None:
         shortest = DISTINCTIVE if self._for_store else _WORD
+        shortest_line = _LONG if self._for_store else shortest
         for value, is_certain in secrets:
             if self._for_store and not is_certain:
                 continue
-            for each in _spellings(value, shortest, _LONG if self._for_store else shortest) - self.spellings:
+            for each in _spellings(value, shortest, shortest_line) - self.spellings:
                 self.spellings.add(each)
                 self._beginnings.add(each)
                 if len(each) > DISTINCTIVE:
@@ -151,7 +152,8 @@ class _Beginnings:
         """Only Rota's own ellipsis may follow fewer than `DISTINCTIVE` characters: three dots also end a sentence."""
         for cut in _ELLIPSIS.finditer(text):
             end = cut.start()
-            for length in range(shortest if cut[1] == CUT else DISTINCTIVE, min(_LONG, end + 1)):
+            min_length = shortest if cut[1] == CUT else DISTINCTIVE
+            for length in range(min_length, min(_LONG, end + 1)):
                 if self._common(text[end - length : end]) == length:
                     yield end - length, end
 
