@@ -93,10 +93,10 @@ def test_starttls_is_the_default_and_goes_with_a_password(mailer: MakeMailer, tl
         assert server.users == [b"shop"]
 
 
-def test_tls_from_the_start(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
-    with sink(tls, from_the_start=True) as server:
-        mailer(server.url(f"?cafile={cafile}", scheme="smtps", host="localhost")).deliver(letter())
-        assert len(server.letters) == 1
+def test_implicit_tls_goes_with_a_password(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
+    with sink(tls, from_the_start=True, **AUTH) as server:
+        mailer(server.url(f"?cafile={cafile}", scheme="smtps", user=USER, host="localhost")).deliver(letter())
+        assert server.users == [b"shop"]
 
 
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"], ids=["of nobody we trust", "for another name"])
