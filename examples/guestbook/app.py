@@ -10,6 +10,7 @@ from werkzeug.exceptions import HTTPException
 from rota.mail import MessageRefused
 
 from . import forms
+from .double_clicks import once_per_form
 from .guestbook import Guestbook
 from .headers import secure_headers
 from .here import database, one_transaction_a_request, take_back_cookie, visitor
@@ -38,6 +39,7 @@ def create_app(guestbook: Guestbook) -> Flask:
 
     secure_headers(web, https=https)
     one_transaction_a_request(web)
+    once_per_form(web)
     web.register_error_handler(HTTPException, _error)
     web.register_error_handler(MessageRefused, _no_such_address)
     web.jinja_env.trim_blocks = web.jinja_env.lstrip_blocks = True

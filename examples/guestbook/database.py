@@ -17,7 +17,8 @@ class Database:
     """Creates read and write sessions."""
 
     def __init__(self, url: str) -> None:
-        self._engine = create_engine(_for_sqlalchemy(make_url(url)))
+        # The ping replaces pooled connections that a restart of the database has closed.
+        self._engine = create_engine(_for_sqlalchemy(make_url(url)), pool_pre_ping=True)
         self._writing = self._engine.execution_options(writing=True)
         if self._engine.dialect.name == "sqlite":
             _settle_transactions(self._engine)

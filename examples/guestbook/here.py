@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import secrets
 from typing import cast
 
 from flask import Flask, Response, current_app, g, request
@@ -53,9 +54,14 @@ def visitor() -> Account | None:
     return cast("Account | None", g.visitor)
 
 
+def browser() -> str:
+    """Return a random id of this browser, which outlasts signing in and out."""
+    return str(cookie.setdefault("browser", secrets.token_urlsafe(16)))
+
+
 def welcome(account: Account) -> None:
     """Sign the user in with a new cookie, to prevent session fixation."""
-    cookie.clear()
+    _renew_cookie()
     cookie.permanent = True
     cookie["account"] = account.id
     cookie["proof"] = _proof(account)
@@ -65,7 +71,13 @@ def see_out() -> None:
     """Sign the user out on all devices."""
     if (account := visitor()) is not None:
         account.signed_out += 1
+    _renew_cookie()
+
+
+def _renew_cookie() -> None:
+    kept = browser()
     cookie.clear()
+    cookie["browser"] = kept
 
 
 def _proof(account: Account) -> str:

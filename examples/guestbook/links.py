@@ -48,5 +48,9 @@ class Links:
 
 
 def bound_to(account: Account, purpose: str) -> str:
-    """Return the value that a link is bound to. When it changes, the link stops working, so a reset link works once."""
-    return {"confirm": account.address, "reset": account.password, "unlock": str(account.locked_at)}[purpose]
+    """Return the value that a link is bound to. Using the link changes that value, so each link works once."""
+    return {
+        "confirm": f"{account.address} {account.confirmed_at}",
+        "reset": account.password,
+        "unlock": str(account.locked_at),
+    }[purpose]

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from sqlalchemy import BigInteger, ForeignKey, String, Text
+from typing import Any
+
+from sqlalchemy import JSON, BigInteger, ForeignKey, String, Text
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, relationship
 
 
@@ -37,6 +39,29 @@ class Entry(Base):
     text: Mapped[str] = mapped_column(Text)
     written_at: Mapped[int] = mapped_column(BigInteger)
     account: Mapped[Account] = relationship(lazy="joined", innerjoin=True)
+
+
+class Draft(Base):
+    """An entry that was sent while its author was signed out."""
+
+    __tablename__ = "drafts"
+
+    id: Mapped[int] = mapped_column(primary_key=True)
+    browser: Mapped[str] = mapped_column(String(64), index=True)
+    text: Mapped[str] = mapped_column(Text)
+    saved_at: Mapped[int] = mapped_column(BigInteger)
+
+
+class Submission(Base):
+    """The result of an accepted form, for the second request of a double click."""
+
+    __tablename__ = "submissions"
+
+    key: Mapped[str] = mapped_column(String(64), primary_key=True)
+    location: Mapped[str] = mapped_column(Text)
+    cookie: Mapped[dict[str, Any]] = mapped_column(JSON)
+    """Its contents without the signature, so a copy of this table signs nobody in."""
+    submitted_at: Mapped[int] = mapped_column(BigInteger)
 
 
 class FormUse(Base):

@@ -79,11 +79,15 @@ class Visitor:
     def see(self, path: str) -> str:
         return shown(self.client.get(path))
 
+    def hidden(self, path: str) -> dict[str, str]:
+        """The hidden fields of the page's last form."""
+        fields = dict(re.findall(r'name="(\w+)" type="hidden" value="([^"]+)"', self.client.get(path).text))
+        assert fields, f"{path} has no form"
+        return fields
+
     def send(self, path: str, on: str | None = None, **fields: str) -> TestResponse:
         """Send the form of the page `on`, or of the same path, and follow where that leads."""
-        token = re.search(r'name="csrf_token" type="hidden" value="([^"]+)"', self.client.get(on or path).text)
-        assert token is not None, f"{on or path} has no form"
-        answer = self.client.post(path, data={**fields, "csrf_token": token[1]})
+        answer = self.client.post(path, data=fields | self.hidden(on or path))
         return self.client.get(answer.location) if answer.status_code == 303 else answer
 
 

@@ -49,6 +49,14 @@ def test_a_token_of_one_visitor_is_of_no_use_to_another(site: Site) -> None:
     assert victim.client.post("/sign-up", data={**ADA, "csrf_token": theirs[1]}).status_code == 422
 
 
+def test_a_form_that_another_browser_repeats_does_not_sign_it_in(site: Site) -> None:
+    site.ada()
+    ada, other = site.visitor(), site.visitor()
+    form = ADA | ada.hidden("/sign-in")
+    other.see("/sign-in")
+    assert [each.client.post("/sign-in", data=form).status_code for each in (ada, other)] == [303, 422]
+
+
 def answers(visitor: Visitor, email: str) -> list[tuple[int, str]]:
     """What each form that anybody may send says of an address."""
     forms = {
@@ -61,7 +69,7 @@ def answers(visitor: Visitor, email: str) -> list[tuple[int, str]]:
 
 
 def without_tokens(told: list[tuple[int, str]]) -> list[tuple[int, str]]:
-    return [(code, re.sub(r'value="\d+##\w+"', "", text)) for code, text in told]
+    return [(code, re.sub(r'type="hidden" value="[^"]+"', "", text)) for code, text in told]
 
 
 def test_no_response_reveals_an_account(site: Site) -> None:

@@ -2,15 +2,14 @@
 
 from __future__ import annotations
 
-import html
-import re
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
 
 from examples.guestbook.accounts import TRIES
-from examples.guestbook.pages.entries import REPEAT
+from examples.guestbook.double_clicks import REPEAT
+from examples.guestbook.drafts import LIFETIME
 
 from .conftest import ADA, MakeSite, Site, path_in, shown, text_of
 
@@ -40,25 +39,32 @@ def test_a_signed_in_account_writes_nothing_until_it_is_confirmed(site: Site) ->
     assert "in the guestbook" in shown(ada.send("/", text="Now I can"))
 
 
+def test_no_message_is_promised_for_an_address_that_is_confirmed(site: Site) -> None:
+    assert "confirmed already" in shown(site.ada().send("/confirm", on="/"))
+
+
 def test_a_double_click_stores_an_entry_once(any_site: Site) -> None:
     ada = any_site.ada()
+    form = {"text": "Knock"} | ada.hidden("/")
     with ThreadPoolExecutor(4) as clicks:
-        list(clicks.map(lambda _: ada.send("/", text="Knock"), range(4)))
+        assert set(clicks.map(lambda _: ada.client.post("/", data=form).status_code, range(4))) == {303}
     assert ada.see("/").count("Knock") == 1
     any_site.clock.ahead += REPEAT
-    assert shown(ada.send("/", text="Knock")).count("Knock") == 2
+    ada.client.post("/", data=form)
+    assert ada.see("/").count("Knock") == 2
 
 
-def test_an_entry_is_kept_while_its_author_signs_in_again(site: Site) -> None:
-    ada, entry = site.ada(), 'A "long"\nentry'
-    ada.client.delete_cookie(site.web.config["SESSION_COOKIE_NAME"])
-    page = ada.client.post("/", data={"text": entry})
-    for password in ("a wrong one", ADA["password"]):
-        hidden = re.findall(r'(?:name="(\w+)" type="hidden"|type="hidden" name="(\w+)") value="([^"]*)"', page.text)
-        form = {first or second: html.unescape(value) for first, second, value in hidden}
-        page = ada.client.post("/sign-in", data=form | {"email": ADA["email"], "password": password})
-    assert f"{entry}</textarea>" in html.unescape(page.text)
-    assert "Nobody has written yet" in shown(page)
+@pytest.mark.parametrize("end", ["sign-out", "expiry"])
+def test_a_draft_is_shown_only_in_its_browser_and_not_for_ever(any_site: Site, end: str) -> None:
+    elsewhere, ada = any_site.ada(), any_site.visitor()
+    ada.client.post("/", data={"text": "Un\0sent"})
+    assert "Unsent" in shown(ada.send("/sign-in", **ADA))
+    assert "Unsent" not in elsewhere.see("/")
+    if end == "sign-out":
+        ada.send("/sign-out", on="/")
+    else:
+        any_site.clock.ahead += LIFETIME
+    assert "Unsent" not in shown(ada.send("/sign-in", **ADA))
 
 
 def test_an_entry_that_is_sent_too_often_is_shown_with_the_refusal(make_site: MakeSite) -> None:
@@ -148,6 +154,18 @@ def test_another_password_unlocks_the_account_too(site: Site) -> None:
     visitor.send("/resets", email=ADA["email"])
     visitor.send(path_in(site.letter(), "resets"), password=NEW)
     assert "Welcome, Ada" in shown(visitor.send("/sign-in", email=ADA["email"], password=NEW))
+
+
+def test_a_password_reset_ends_the_links_of_every_kind(site: Site) -> None:
+    ada = site.visitor()
+    ada.send("/sign-up", **ADA)
+    for _ in range(TRIES):
+        ada.send("/sign-in", email=ADA["email"], password="a wrong one")
+    ada.send("/resets", email=ADA["email"])
+    links = [path_in(letter) for letter in site.letters()]
+    assert [ada.client.get(link).status_code for link in links] == [200, 200, 200]
+    ada.send(links[-1], password=NEW)
+    assert [ada.client.get(link).status_code for link in links] == [410, 410, 410]
 
 
 def test_a_link_works_for_as_long_as_its_message_reports(site: Site) -> None:

@@ -6,57 +6,38 @@ from flask import Blueprint, abort, flash, redirect, render_template, request, u
 from sqlalchemy import func, select
 from werkzeug import Response
 
-from .. import forms
+from .. import drafts, forms
 from ..here import database, guestbook, paced, visitor
-from ..models import Account, Entry
+from ..models import Entry
 
 A_PAGE = 10
 """Entries on a page."""
-REPEAT = 60
-"""Seconds in which the same text from the same author counts as a double click."""
 
 pages = Blueprint("entries", __name__)
 
 
 @pages.get("/")
 def read() -> str:
-    return _page(forms.Write.here())
+    return _page(forms.Write(text=drafts.load() if visitor() else None))
 
 
 @pages.post("/")
 def write() -> Response | tuple[str, int]:
     form = forms.Write.here()
-    if form.valid():
-        paced("write")
+    paced("write")  # before validation, because a draft is saved without a CSRF token
     author = visitor()
     if author is None:
-        return _sign_in_first(form.text.data or ""), 403
+        drafts.save(form.text.data or "")
+        flash("You are signed out. Sign in, and you can send your entry as you wrote it.")
+        return redirect(url_for("sign_in.sign_in"), 303)
     if author.confirmed_at is None:
         abort(403)
     if not form.valid():
         return _page(form), 422
-    _add_once(author, form.text.data or "", guestbook().now())
+    database().add(Entry(account=author, text=form.text.data or "", written_at=guestbook().now()))
+    drafts.discard()
     flash("Your entry is in the guestbook.")
     return redirect(url_for("entries.read"), 303)
-
-
-def resume(draft: str) -> str:
-    """Show the form again with an entry whose author had to sign in first."""
-    return _page(forms.Write(text=draft))
-
-
-def _sign_in_first(draft: str) -> str:
-    form = forms.SignIn()
-    form.refuse("You are signed out. Sign in, and you can send your entry as you wrote it.")
-    return render_template("sign_in.html", form=form, draft=draft)
-
-
-def _add_once(author: Account, text: str, now: int) -> None:
-    """The author's row is locked first, so the second request of a double click sees the entry of the first."""
-    database().refresh(author, with_for_update=True)
-    same = select(Entry.id).where(Entry.account_id == author.id, Entry.text == text, Entry.written_at > now - REPEAT)
-    if database().scalar(same) is None:
-        database().add(Entry(account=author, text=text, written_at=now))
 
 
 def _page(form: forms.Write) -> str:

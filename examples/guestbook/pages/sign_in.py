@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
-from flask import Blueprint, abort, flash, redirect, render_template, request, url_for
+from flask import Blueprint, abort, flash, redirect, render_template, url_for
 from werkzeug import Response
 
-from .. import accounts, forms
+from .. import accounts, drafts, forms
 from ..here import database, guestbook, noted, paced, see_out, welcome
-from . import entries
 
 pages = Blueprint("sign_in", __name__)
 
@@ -15,9 +14,8 @@ pages = Blueprint("sign_in", __name__)
 @pages.route("/sign-in", methods=["GET", "POST"])
 def sign_in() -> str | Response | tuple[str, int]:
     form, book = forms.SignIn.here(), guestbook()
-    draft = request.form.get("draft")
     if not form.valid():
-        return render_template("sign_in.html", form=form, draft=draft), 422 if form.errors else 200
+        return render_template("sign_in.html", form=form), 422 if form.errors else 200
     email = form.email.data or ""
     paced("sign in")
     with book.database.reading() as reading:
@@ -26,11 +24,9 @@ def sign_in() -> str | Response | tuple[str, int]:
     if account is None:
         noted("wrong password", email)
         form.refuse(accounts.REFUSAL)
-        return render_template("sign_in.html", form=form, draft=draft), 422
+        return render_template("sign_in.html", form=form), 422
     welcome(account)
     flash(f"Welcome, {account.name}.")
-    if draft:
-        return entries.resume(draft)
     return redirect(url_for("entries.read"), 303)
 
 
@@ -38,6 +34,7 @@ def sign_in() -> str | Response | tuple[str, int]:
 def sign_out() -> Response:
     if not forms.Button.here().valid():
         abort(400)
+    drafts.discard()  # the next user of this browser must not see it
     see_out()
     flash("You are signed out.")
     return redirect(url_for("entries.read"), 303)

@@ -68,5 +68,7 @@ def again() -> Response:
         abort(403)
     if account.confirmed_at is None:
         guestbook().letters.confirm(database(), account)
-    flash("The letter is on its way.")
+        flash("The letter is on its way.")
+    else:
+        flash("Your address is confirmed already.")
     return redirect(url_for("entries.read"), 303)

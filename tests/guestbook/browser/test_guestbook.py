@@ -3,10 +3,14 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
+from examples.guestbook.accounts import TRIES
+from examples.guestbook.forms import LONGEST_ENTRY
 from guestbook.browser.server import (
     PASSWORD,
     Guestbook,
@@ -23,6 +27,7 @@ from guestbook.browser.server import (
 )
 from guestbook.browser.visits import Visits
 from mail.sinks import sink
+from support.postgres_servers import PostgresServer
 from support.stores import kinds, ready_database
 from support.workers import eventually
 
@@ -174,3 +179,119 @@ def test_wrong_passwords_lock_an_account_until_its_owner_unlocks_it(visits: Visi
     ask_for_reset(page, url, address)
     letters.latest(address, RESET)
     assert letters.subjects(address) == [CONFIRM, LOCKED, RESET]
+
+
+def test_a_confirmation_link_works_once(page: Page, url: str, letters: Letters) -> None:
+    address = a_member(page, url, letters)
+    page.goto(link(letters.latest(address, CONFIRM)))
+    expect(page.get_by_role("heading", name="This link works no longer")).to_be_visible()
+
+
+def double_click(page: Page, button: str, *, cookie_arrives: bool = False) -> None:
+    """Click twice. The server completes the first request, and the browser does not show its response."""
+    cookies = page.context.cookies()
+    statuses: list[int] = []
+
+    def drop_response(route: Route) -> None:
+        statuses.append(route.fetch(max_redirects=0).status)
+        if not cookie_arrives:
+            page.context.add_cookies(cookies)  # type: ignore[arg-type]
+        route.fulfill(status=204)
+
+    page.route("**/*", drop_response)
+    with page.expect_response(lambda response: response.status == 204):
+        page.get_by_role("button", name=button).click()
+    page.unroute("**/*")
+    assert statuses == [303]
+    page.get_by_role("button", name=button).click()
+
+
+def test_a_double_click_sends_one_message(page: Page, url: str, letters: Letters) -> None:
+    address = newcomer()
+    page.goto(f"{url}/sign-up")
+    page.get_by_label("Name").fill("Ada")
+    page.get_by_label("Mail address").fill(address)
+    page.get_by_label("Password").fill(PASSWORD)
+    double_click(page, "Sign up")
+    expect(page.get_by_role("heading", name="Look into your mail")).to_be_visible()
+    sign_in(page, url, address)
+    expect(page.get_by_role("status")).to_have_text("Welcome, Ada.")
+    double_click(page, "Send the letter again")
+    expect(page.get_by_role("status")).to_have_text("The letter is on its way.")
+    page.goto(f"{url}/resets")
+    page.get_by_label("Mail address").fill(address)
+    double_click(page, "Send me a link")
+    expect(page.get_by_role("heading", name="Look into your mail")).to_be_visible()
+
+    sign_up(page, url, last := newcomer())
+    letters.latest(last, CONFIRM)  # messages are sent in order
+    assert letters.subjects(address) == [CONFIRM, CONFIRM, RESET]
+
+
+def test_a_double_click_on_the_page_of_a_link_shows_its_success(page: Page, url: str, letters: Letters) -> None:
+    address = newcomer()
+    sign_up(page, url, address)
+    page.goto(link(letters.latest(address, CONFIRM)))
+    page.get_by_label("Password").fill(PASSWORD)
+    double_click(page, "Confirm and sign in")
+    expect(page.get_by_label("Your entry")).to_be_visible()
+
+    ask_for_reset(page, url, address)
+    page.goto(link(letters.latest(address, RESET)))
+    page.get_by_label("New password").fill(OTHER_PASSWORD)
+    double_click(page, "Set the password")
+    expect(page.get_by_role("status")).to_have_text("You have another password. Sign in with it.")
+
+    for _ in range(TRIES):
+        say_who(page, address, PASSWORD)
+        expect(page.get_by_label("Password")).to_be_empty()
+    page.goto(link(letters.latest(address, LOCKED)))
+    double_click(page, "Unlock my account")
+    expect(page.get_by_role("status")).to_contain_text("Your account is unlocked.")
+
+
+def test_a_second_click_with_the_new_cookie_shows_the_first_result(page: Page, url: str, letters: Letters) -> None:
+    address = a_member(page, url, letters)
+    double_click(page, "Sign out", cookie_arrives=True)
+    expect(page.get_by_role("heading", level=1)).to_have_text("Guestbook")
+    expect(page.get_by_role("status")).to_have_text("You are signed out.")
+    page.goto(f"{url}/sign-in")
+    page.get_by_label("Mail address").fill(address)
+    page.get_by_label("Password").fill(PASSWORD)
+    double_click(page, "Sign in", cookie_arrives=True)
+    expect(page.get_by_role("heading", level=1)).to_have_text("Guestbook")
+    expect(page.get_by_role("status")).to_have_text("Welcome, Ada.")
+
+
+def test_a_draft_survives_a_forgotten_password_and_reloads(page: Page, url: str, letters: Letters) -> None:
+    address = a_member(page, url, letters)
+    draft = 'A "long"\n<entry>' + "".join(chr(0x4E00 + 17 * number) for number in range(LONGEST_ENTRY - 16))
+    page.get_by_label("Your entry").fill(draft)
+    page.context.clear_cookies()
+    page.get_by_role("button", name="Write it").click()
+    expect(page.get_by_role("status")).to_contain_text("You are signed out.")
+    page.reload()
+    page.get_by_role("link", name="I have forgotten my password").click()
+    ask_for_reset(page, url, address)
+    page.goto(link(letters.latest(address, RESET)))
+    page.get_by_label("New password").fill(OTHER_PASSWORD)
+    page.get_by_role("button", name="Set the password").click()
+    say_who(page, address, OTHER_PASSWORD)
+    expect(page.get_by_label("Your entry")).to_have_value(draft)
+    page.reload()
+    expect(page.get_by_label("Your entry")).to_have_value(draft)
+
+    page.get_by_role("button", name="Write it").click()
+    expect(page.get_by_role("status")).to_have_text("Your entry is in the guestbook.")
+    expect(page.get_by_label("Your entry")).to_be_empty()
+
+
+def test_the_first_request_after_a_restart_of_postgres_works(page: Page, tmp_path: Path) -> None:
+    with closing(PostgresServer()) as postgres, sink() as server:
+        postgres.start()
+        with serving(postgres.url(), server.url(), tmp_path) as guestbook:
+            address = newcomer()
+            page.goto(guestbook.url)
+            postgres.restart()
+            sign_up(page, guestbook.url, address)
+            confirm(page, Letters(server).latest(address, CONFIRM))
