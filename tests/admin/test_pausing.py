@@ -232,5 +232,5 @@ def test_a_pause_that_lasts_too_long_is_a_problem(mailed: Rota, clock: Clock) ->
     [problem] = mailed.check(max_wait=60, max_pause=3599)
     assert (problem.trouble, problem.jobs) == (ProblemKind.PAUSED, 1)
     assert problem.text == (
-        "queue 'mail' was paused by Ada 60 min ago, longer than 59 min 59 s: resume it with rota queues resume mail"
+        "queue 'mail' was paused by Ada 1 h ago, longer than 59 min 59 s: resume it with rota queues resume mail"
     )

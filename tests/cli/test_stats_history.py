@@ -23,7 +23,7 @@ def test_stats_by_task_and_queue(shop: Shop, call: Call) -> None:
 
 
 def test_stats_without_history_and_with_bad_periods(call: Call) -> None:
-    assert call("stats", "--by", "task", "--since", "1h") == "No attempts were recorded in the last 60 min.\n"
+    assert call("stats", "--by", "task", "--since", "1h") == "No attempts were recorded in the last 1 h.\n"
     assert call.json("stats", "--by", "task")["groups"] == []
     for arguments, message in ((["--since", "1h"], "add --by"), (["--by", "task", "--since", "31d"], "30 days")):
         result = call.result("stats", *arguments)

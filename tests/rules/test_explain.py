@@ -37,7 +37,7 @@ SINCE = "It has been due for 5 s, since 2030-03-17 17:46:35+00:00."
 
 def test_a_scheduled_job_reports_when_it_is_due() -> None:
     later = job(State.SCHEDULED, due=NOW + 90 * MINUTE)
-    assert str(explain(later, NOW, LIVE)) == "It is due at 2030-03-17 19:16:40+00:00, in 90 min."
+    assert str(explain(later, NOW, LIVE)) == "It is due at 2030-03-17 19:16:40+00:00, in 1 h 30 min."
     came = job(State.SCHEDULED)
     said = "It became due 5 s ago, at 2030-03-17 17:46:35+00:00: the next worker to poll queues it."
     assert explain(came, NOW, LIVE).sentences == [said]
@@ -206,7 +206,7 @@ REASON = f"{MOVING}; that is why it does not run here, with or without workers."
     [
         (job(State.QUEUED), [SINCE]),
         (job(State.SCHEDULED), [SINCE]),
-        (job(State.SCHEDULED, due=NOW + 90 * MINUTE), ["It is due at 2030-03-17 19:16:40+00:00, in 90 min."]),
+        (job(State.SCHEDULED, due=NOW + 90 * MINUTE), ["It is due at 2030-03-17 19:16:40+00:00, in 1 h 30 min."]),
         (HELD, [SINCE, "Limit 'dock' holds it."]),
     ],
 )

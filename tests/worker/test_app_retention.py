@@ -105,7 +105,7 @@ def test_the_period_of_a_task_waits_for_a_worker_whose_app_keeps_longer(app_with
         eventually(old.workers)
         assert left_by_burst(new) == ["charge"]
     assert left_by_burst(new) == []
-    assert shortenings(caplog) == ["keep_cancelled is shortened from 90 days to 60 min for charge"]
+    assert shortenings(caplog) == ["keep_cancelled is shortened from 90 days to 1 h for charge"]
 
 
 @pytest.mark.slow

@@ -45,7 +45,7 @@ def test_the_pause_of_a_limit_without_keys_ends_by_itself(clocked: Rota, clock: 
     clocked.pause_limit("rate of call", "1h")
     assert clocked.drain() == []
     assert "Limit 'rate of call' has been paused for" in (text := str(job.explain()))
-    assert "for another 60 min" in text
+    assert "for another 1 h" in text
     clock.forward(3_600)
     assert (len(clocked.drain()), clocked.limits()[0].pause) == (1, None)
 
