@@ -1,6 +1,7 @@
 """How failures count that only the history has."""
 
 import pytest
+from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.admin.health.problems.failures import SPANS, Period, TaskHealth, Usual, failing_task, is_outage
@@ -40,3 +41,16 @@ def test_the_retry_of_an_outage_takes_no_job_that_was_abandoned_before_it():
     failed = [FailedJob(str(number), "pay", "default", NOW - SECOND, "OSError", "") for number in range(MAX_FAILURES)]
     found = health(Activity(succeeded=600, failed=400), [*failed, abandoned], streak=Streak("pay", "default", 0, NOW, NOW))
     assert abandoned.failed_at <= failing_task(found, Usual(), NOW).failed_since <= NOW - SECOND
+
+
+@pytest.mark.parametrize("succeeded", [0, 30], ids=["outage", "warning"])
+def test_the_example_and_the_retry_of_a_problem_belong_to_the_failures_that_raised_it(succeeded):
+    def failures(error_type, message, *ages):
+        return [FailedJob(f"{age}", "pay", "default", NOW - age * SECOND, error_type, message) for age in ages]
+
+    outage = failures("OSError", "disk full", 1) + failures("OSError", "refused", 2, 3)
+    earlier = failures("ValueError", "bad card", *range(1_000, 1_008)) + failures("OSError", "timed out", 2_000)
+    found = health(Activity(succeeded=succeeded, failed=3), outage + earlier)
+    problem = failing_task(found if succeeded else replace(found, last_success=NOW - 10 * SECOND), Usual(), NOW)
+    assert (problem.severity, problem.jobs, problem.job) == ("warning" if succeeded else "critical", 3, "2")
+    assert earlier[0].failed_at < problem.failed_since <= outage[-1].failed_at
