@@ -51,7 +51,7 @@ def test_a_job_is_enqueued_from_its_signature(memory: Rota, caplog: pytest.LogCa
         "arg-notify": "True",
     }
     refused = post(client, "/jobs/new", form)
-    assert (refused.status_code, form_of(refused), "order: expected `int`" in text(refused)) == (400, form, True)
+    assert (refused.status_code, form_of(refused), "order: 'seven' is not a number" in text(refused)) == (400, form, True)
     assert "Enqueued refund." in text(
         post(client, "/jobs/new", form | {"arg-order": "7", "arg-password": "hunter2", "key": "k"})
     )
@@ -99,7 +99,7 @@ def test_a_failed_job_is_retried_with_other_arguments_and_its_secrets(app: Rota)
 def test_an_unchanged_form_changes_no_argument(memory: Rota) -> None:
     job = failed(memory, "42", 42, "", " a\nb ", "null", None, 0.1, big=2**70, odd="\u202e<b>")
     before = job.refresh().row.args
-    assert "retried the job" in text(edit(client_of(memory), job))
+    assert "with the same arguments" in text(edit(client_of(memory), job))
     assert job.refresh().row.args == before
 
 
@@ -185,10 +185,10 @@ def test_a_stale_form_does_not_undo_another_edit(memory: Rota) -> None:
     form = form_of(client.get(f"/jobs/arguments?id={job.id}"))
     edit(client, job, order="8")
     job.cancel()
-    for _ in range(2):  # the form that comes back with the refusal is stale too
-        refused = post(client, "/jobs/arguments", form | {"arg-note": "late"})
-        assert "has changed since this form was opened" in text(refused)
-        form = form_of(refused)
+    refused = post(client, "/jobs/arguments", form | {"arg-note": "late"})
+    assert (refused.status_code, "The job now has 8" in text(refused), job.refresh().status) == (409, True, "cancelled")
+    assert (form_of(refused)["arg-order"], form_of(refused)["arg-note"]) == ("7", "late")
+    assert "Saved the arguments" in text(post(client, "/jobs/arguments", form_of(refused)))
 
 
 @pytest.mark.parametrize(("steps", "result"), [("drop", 22), ("keep", 2)])

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, timedelta
+from decimal import Decimal
 from enum import IntEnum
 from typing import Literal
 
@@ -61,6 +62,52 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
     post(client, path, hidden(form) | entered)
     memory.drain()
     assert got == [value]
+
+
+@pytest.mark.parametrize(
+    ("kind", "typed", "expected"),
+    [
+        (float, "1.125", 1.125),
+        (float, ".5", 0.5),
+        (float | int, "2", 2),
+        (Decimal, "1.250", Decimal("1.250")),
+        (Decimal, "1E+5", Decimal("1E+5")),
+        (datetime, "2030-01-31 14:30", datetime.fromisoformat("2030-01-31T14:30")),
+        (timedelta, "90s", timedelta(seconds=90)),
+        (Decimal, "NaN", "is not a number"),
+        (Decimal, "1,250", "may mark decimals or thousands: write it like 1234.5"),
+        (int, "1.000", "is ambiguous"),
+        (int, "", "required field value is empty"),
+    ],
+)
+def test_the_enqueue_and_signal_forms_read_a_value_alike(memory, kind, typed, expected):
+    got, client = [], client_of(memory)
+
+    def take(value):
+        got.append(value)
+
+    take.__annotations__ = {"value": kind}
+    memory.task(name="take")(take)
+    job = memory.task(name="ask")(lambda: take(current_job().receive("answer", kind))).enqueue()
+    memory.drain()
+    form = client.get(f"/jobs/signal?id={job.id}")
+    [field] = [name for name, _ in controls(form, "input") if name.startswith("cell:")]
+    replies = [
+        post(client, "/jobs/signal", hidden(form) | {field: typed}),
+        post(client, "/jobs/new", {"task": "take", "arg-value": typed}),
+    ]
+    memory.drain()
+    if isinstance(expected, str):
+        assert (got, [expected in text(each) for each in replies]) == ([], [True, True])
+    else:
+        assert repr(got) == repr([expected, expected])
+
+
+def test_an_empty_required_field_of_a_class_is_named(memory):
+    job, client = memory.task(name="ask")(lambda: current_job().receive("answer", Review)).enqueue(), client_of(memory)
+    memory.drain()
+    form = hidden(client.get(f"/jobs/signal?id={job.id}")) | {"value.approved": "", "text.by": "ada"}
+    assert "required field approved is empty" in text(post(client, "/jobs/signal", form))
 
 
 def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):

@@ -4,21 +4,17 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from contextlib import suppress
 from typing import Any
 
 from msgspec import Struct
 
-from rota.admin.arguments import Field, check_json
-from rota.codec.shapes import Describer, Shape, outline, shortened
+from rota.admin.arguments import Field, check_json, shape_of, shapes_of
+from rota.codec.shapes import Shape, outline, shortened
 from rota.codec.text import visible
 from rota.dashboard.forms import typed_text
 from rota.dashboard.value_form import MAX_OUTLINE, choices_of
-from rota.errors import ArgumentsError
 from rota.tasks.task import Task
 
-_MAX_PARTS = 100
-_MAX_DEPTH = 4
 _EMPTY = '""'
 """Stands for empty text, because an empty field leaves its argument out."""
 
@@ -43,14 +39,13 @@ class Control(Struct, frozen=True):
 
 
 def controls_for(task: Task[..., Any, Any] | None, fields: Iterable[Field]) -> list[Control]:
-    shapes = _shapes(task)
-    extra = shapes.get("*", Shape()), shapes.get("**", Shape())
-    return [_control(field, shapes.get(field.name, extra[0] if field.name.isdigit() else extra[1])) for field in fields]
+    shapes = shapes_of(task)
+    return [_control(field, shape_of(shapes, field.name)) for field in fields]
 
 
 def outline_of(task: Task[..., Any, Any] | None) -> str:
     """Describe the JSON object of a task's named arguments."""
-    if task is None or not (shapes := _shapes(task)):
+    if task is None or not (shapes := shapes_of(task)):
         return ""
     named = [each for each, _ in task.signature.parameters() if task.signature.has_parameter(each.name)]
     optional = [each.name for each in named if each.default is not each.empty]
@@ -77,19 +72,6 @@ def read_texts(controls: Iterable[Control], form: Mapping[str, str]) -> dict[str
         else:
             texts[name] = json.dumps(text)
     return texts
-
-
-def _shapes(task: Task[..., Any, Any] | None) -> dict[str, Shape]:
-    """Return the shape of each parameter, and under `*` and `**` that of one further argument."""
-    if task is None:
-        return {}
-    shapes = {}
-    with suppress(ArgumentsError):  # submitting the form reports an unusable annotation
-        for parameter, converter in task.signature.parameters():
-            shapes[parameter.name] = shape = Describer(_MAX_PARTS).describe(converter, _MAX_DEPTH)
-            if parameter.kind in (parameter.VAR_POSITIONAL, parameter.VAR_KEYWORD) and shape.parts:
-                shapes["*" if parameter.kind is parameter.VAR_POSITIONAL else "**"] = shape.parts[0]
-    return shapes
 
 
 def _control(field: Field, shape: Shape) -> Control:

@@ -4,27 +4,20 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping
-from functools import reduce
-from operator import or_
 
-import msgspec
 from msgspec import Struct
 
-from rota.codec.cells.numbers import Numbers
-from rota.codec.cells.row_fields import Field
-from rota.codec.cells.values import CellType, Spelling
-from rota.codec.shapes import SCALARS, Shape, outline, shortened
+from rota.admin.arguments import empty_field, read_scalar, scalars_of
+from rota.codec.json_values import encode_json
+from rota.codec.shapes import Shape, outline, shortened
 from rota.codec.signal_types import SignalType
 from rota.codec.untyped import raw_json
 from rota.dashboard.forms import typed_text
-from rota.errors import ArgumentsError
 
 MAX_OUTLINE = 1_000
 _MAX_BUTTONS = 6
 _CELL = "cell:"
-"""Begins the name of a field that is read like a cell. Its types follow, and a question mark if it may be left out."""
-_EXAMPLES = {"datetime": "2030-01-31 14:30", "date": "2030-01-31", "timedelta": "90s", "int": "1234"}
-_EXAMPLES |= dict.fromkeys(("float", "Decimal"), "1234.5")
+"""Begins the name of a field that `read_scalar` reads. Its types follow, and a question mark if it may be left out."""
 _PYTHON_WORDS = {"True": "true", "False": "false", "None": "null"}
 
 
@@ -57,7 +50,7 @@ def form_for(expected: SignalType | None, *, as_json: bool = False) -> ValueForm
     if shape.kind == "object":
         inputs = [_input(field, f".{name}", name, name not in shape.optional) for name, field in shape.fields.items()]
         return ValueForm(inputs, is_object=True)
-    if choices or _scalars(shape):
+    if choices or scalars_of(shape):
         return ValueForm([_input(shape, "", "Value", required=True)])
     return ValueForm([Input("value", "Value as JSON")], is_json=True)
 
@@ -68,12 +61,15 @@ def read_value(form: Mapping[str, str]) -> str:
     for field, sent in form.items():
         kind, _, name = field.partition(".")
         text = typed_text(sent)
-        if kind == "value" and text.strip():
+        if kind in ("value", "value?") and text.strip():
             values[name] = bytes(raw_json(_json(text))).decode() if "object" in form else _json(text)
+        elif kind == "value" and name:
+            raise empty_field(name)
         elif kind == "text" or (kind == "optional" and text):
             values[name] = json.dumps(text, ensure_ascii=False)
         elif kind.startswith(_CELL) and (text.strip() or not kind.endswith("?")):
-            values[name] = _cell(kind.removeprefix(_CELL).removesuffix("?").split("|"), name, text)
+            kinds = kind.removeprefix(_CELL).removesuffix("?").split("|")
+            values[name] = encode_json(read_scalar(kinds, name or "value", text)).decode()
     if "object" not in form:
         return values.get("", "null")
     return "{" + ",".join(f"{json.dumps(name, ensure_ascii=False)}:{value}" for name, value in values.items()) + "}"
@@ -83,31 +79,14 @@ def _json(text: str) -> str:
     return _PYTHON_WORDS.get(text.strip(), text.strip())
 
 
-def _cell(kinds: list[str], name: str, text: str) -> str:
-    """Read a field as a cell of a file is read. The advice about a file's options is replaced."""
-    kind = reduce(or_, (SCALARS.get(each, str) or type(None) for each in kinds))
-    try:
-        return msgspec.json.encode(CellType(Field(kind, False), Spelling(), Numbers(None)).read(text)).decode()
-    except ArgumentsError as error:
-        problem = str(error) if text.strip() else "the field is empty: fill it in"
-        if " --" in problem:
-            problem = f"{problem.rpartition(': ')[0]}: write it like {' or '.join(filter(None, map(_EXAMPLES.get, kinds)))}"
-        raise ArgumentsError(f"{name or 'value'}: {problem}") from None
-
-
-def _scalars(shape: Shape) -> list[str]:
-    """Return the members of a type that has only scalars which a cell can hold."""
-    kinds = [part.kind for part in shape.parts] if shape.kind == "union" else [shape.kind]
-    return kinds if all(kind in SCALARS and kind != "bytes" for kind in kinds) else []
-
-
 def _input(shape: Shape, suffix: str, label: str, required: bool) -> Input:
     optional = "" if required else ", optional"
+    json_name = ("value" if required else "value?") + suffix
     if choices := choices_of(shape):
-        return Input(f"value{suffix}", label, optional.removeprefix(", "), choices, required)
-    if not (kinds := _scalars(shape)):
+        return Input(json_name, label, optional.removeprefix(", "), choices, required)
+    if not (kinds := scalars_of(shape)):
         described = "" if shape.kind == "any" else f": {shortened(outline(shape), MAX_OUTLINE)}"
-        return Input(f"value{suffix}", label, f"JSON{described}{optional}", required=required)
+        return Input(json_name, label, f"JSON{described}{optional}", required=required)
     hint = " or ".join(kind for kind in kinds if kind != "None") + (", optional" if "None" in kinds else optional)
     if kinds == ["str"] or (not required and {*kinds} == {"str", "None"}):
         return Input(("text" if required else "optional") + suffix, label, hint)
