@@ -12,6 +12,7 @@ from werkzeug.test import Client
 from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, listed, post, submit, text
 from rota import Limit, Rota
 from rota.admin import search
+from rota.dashboard.states import size as size_state
 from rota.dashboard.views import bulk
 from rota.rules.limits.sizes import read_size
 from support.app_helpers import states
@@ -54,7 +55,7 @@ def test_selected_jobs_are_counted_before_they_are_edited(shop: Shop, client: Cl
 def test_a_job_that_succeeded_after_the_page_was_shown_is_not_run_again(shop: Shop, client: Client) -> None:
     page = client.get(f"/jobs/change?action=retry&id={shop.queued[0].id}")
     shop.app.drain(["mail"])
-    assert "Retried 0 of 1 job" in text(submit(client, page))
+    assert "your page was out of date" in text(submit(client, page))
     assert states(shop.queued[0]) == ["succeeded"]
 
 
@@ -113,9 +114,9 @@ def test_queues_limits_and_schedules_are_changed(shop: Shop, client: Client, cap
     post(client, "/queues/resume", {"queue": "mail"})
     assert not any(queue.paused for queue in app.queues())
     post(client, "/limits/override", {"name": "exports", "size": "5"})
-    assert "has changed since" in text(post(client, "/limits/override", {"name": "exports", "size": "9", "seen": ""}))
-    assert (app.limits()[0].size, 'name="seen" value="5"' in client.get("/limits").text) == ("5", True)
-    post(client, "/limits/override", {"name": "exports", "clear": "1", "seen": "5"})
+    assert "is set to 5" in text(post(client, "/limits/override", {"name": "exports", "size": "9", "seen": ""}))
+    assert (app.limits()[0].size, size_state("5", None) in client.get("/limits").text) == ("5", True)
+    post(client, "/limits/override", {"name": "exports", "clear": "1", "seen": size_state("5", None)})
     assert app.limits()[0].size == "1"
     assert '"everybody"' in text(post(client, "/schedules/run", {"task": "greet", "name": app.schedules()[0].name}))
     assert logged(caplog) == [("ada", action) for action in ("pause", "resume", "override", "override", "run")]
@@ -182,10 +183,10 @@ def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) 
     client, form = client_of(shop.app), {"name": "api", "key": key, "size": "1/m"}
     assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"burst": "3"}))
     page = client.get("/limits").text
-    assert ('name="burst" value="3"' in page, 'name="seen" value="1/m with a burst of 3"' in page) == (True, True)
-    assert "has changed since" in text(post(client, "/limits/override", form | {"seen": "1/m"}))
+    assert ('name="burst" value="3"' in page, size_state("1/m", 3) in page) == (True, True)
+    assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"seen": size_state("1/m", None)}))
     assert "enter a whole number" in text(post(client, "/limits/override", form | {"burst": "many"}))
-    post(client, "/limits/override", form | {"burst": "", "seen": "1/m with a burst of 3"})
+    post(client, "/limits/override", form | {"burst": "", "seen": size_state("1/m", 3)})
     assert "with a burst" not in text(client.get("/limits"))
 
 

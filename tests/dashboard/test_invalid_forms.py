@@ -6,6 +6,7 @@ import pytest
 from werkzeug.test import Client, TestResponse
 
 from dashboard.shop import SAME_ORIGIN, Shop, elements, listed, text
+from rota.dashboard.states import size
 
 pytestmark = pytest.mark.slow
 
@@ -38,7 +39,7 @@ def test_a_refused_bulk_edit_keeps_its_filters_and_the_time_of_its_count(client:
 
 
 def test_an_override_can_be_corrected(shop: Shop, client: Client) -> None:
-    form = {"name": "exports", "size": "10 per minute", "seen": ""}
+    form = {"name": "exports", "size": "10 per minute", "seen": size(None, None)}
     refused = client.post("/limits/override", data=form, headers=SAME_ORIGIN)
     assert (refused.status_code, fields(refused)) == (400, form)
     assert "concurrency limit" in text(refused)

@@ -134,11 +134,11 @@ def test_a_form_is_stale_after_an_edit_but_not_after_a_run(app: Rota) -> None:
     form = form_of(client.get("/schedules/edit", query_string=KEY))
     drain_through(app, days=2)
     assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"queue": "slow"}))
-    for _ in range(2):  # the form that comes back with the refusal is stale too
-        refused = post(client, "/schedules/edit", form | {"priority": "5"})
-        assert "has changed since this form was opened" in text(refused)
-        form = form_of(refused)
+    refused = post(client, "/schedules/edit", form | {"priority": "5"})
+    assert (refused.status_code, "in queue 'slow' with priority 0" in text(refused)) == (409, True)
     assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 0)]
+    post(client, "/schedules/edit", form_of(refused) | {"queue": "slow"})
+    assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 5)]
 
 
 def test_a_computed_key_follows_the_edited_arguments(app: Rota) -> None:
@@ -178,7 +178,7 @@ def test_a_start_and_an_end_are_in_the_zone_of_the_form(app: Rota, when: str, sh
     post(client, "/schedules/edit", NEW | {"when": when, "start": "2030-01-31 09:00", "until": "2030-03-01 09:00"})
     form = form_of(client.get("/schedules/edit", query_string=KEY))
     assert (form["start"], form["until"]) == (f"2030-01-31 {shown}", f"2030-03-01 {shown}")
-    assert "Edited schedule" in text(post(client, "/schedules/edit", form))
+    assert "already had these values" in text(post(client, "/schedules/edit", form))
     assert app.schedules()[0].cron.endswith("from 2030-01-31T00:00:00+00:00 until 2030-03-01T00:00:00+00:00")
 
 

@@ -84,7 +84,7 @@ def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
     assert "Retried 1 job and 2 followers." in text(submit(client, page, action="retry-followers"))
     memory.drain()
     assert last.result() == 256
-    assert "Retried 0 of 1 job" in text(submit(client, page, action="retry-followers"))  # the page is stale
+    assert "your page was out of date" in text(submit(client, page, action="retry-followers"))
 
 
 @pytest.mark.parametrize("scope", ["all", "selected"])
@@ -100,8 +100,7 @@ def test_a_retry_keeps_a_sequence_in_order_and_reports_cancelled_followers(memor
     if scope == "all":
         page = submit(client, client.get("/jobs/change?action=retry&scope=all&state=failed"))
     else:
-        seen = {f"seen-{job.id}": job.refresh().status.value for job in jobs}
-        page = post(client, "/jobs/change", {"action": "retry", "id": [job.id for job in reversed(jobs)], **seen})
+        page = post(client, "/jobs/change", {"action": "retry", "id": [job.id for job in reversed(jobs)]})
     assert "Retried 3 jobs. 1 follower stays cancelled: revive it with `rota jobs retry" in text(page)
     memory.drain()
     assert flow.ran == [1, 2, 3]

@@ -184,10 +184,10 @@ class Dashboard:
             status, heading = next((status, heading) for kind, status, heading in _ERRORS if isinstance(error, kind))
             if not (isinstance(error, StoreError) and isinstance(page, Page) and request.method == "POST"):
                 return page.error(status, heading, str(error))
-            if view in FORMS_WITHOUT_STORE:
-                return FORMS_WITHOUT_STORE[view](page, f"{heading}: {error}", status)
+            if view.apply in FORMS_WITHOUT_STORE:
+                return FORMS_WITHOUT_STORE[view.apply](page, f"{heading}: {error}", status)
             return page.render(
-                "error.html", live=False, status=status, code=status, heading=heading, message=str(error), again=True
+                "error.html", live=False, status=status, code=status, heading=heading, message=str(error), again=page.to_repeat
             )
 
 

@@ -6,12 +6,14 @@ import re
 from collections.abc import Callable, Iterable, Mapping
 from contextlib import suppress
 from datetime import UTC, datetime
-from hashlib import sha256
 from typing import Any, TypeVar
+
+from werkzeug.datastructures import MultiDict
 
 from rota._utils.clock import Micros, to_timestamp
 from rota._utils.ids import is_id
 from rota.admin import Search
+from rota.admin.jobs import BATCH_SIZE
 from rota.admin.messages.shown_waits import ShownSignal
 from rota.codec.values import brief
 from rota.errors import ConfigError
@@ -95,15 +97,14 @@ def search_of(filters: Mapping[str, str]) -> Search:
     )
 
 
-def fingerprint(*shown: object) -> str:
-    """Return the value of a form's hidden field `seen`, which identifies what the form shows. Pass no secret."""
-    return sha256(ascii(shown).encode()).hexdigest()
-
-
-def check_current(values: Mapping[str, str], subject: str, current: str) -> None:
-    """Refuse a form that showed something other than `current`, because it would undo someone else's change."""
-    if values.get("seen", current) != current:
-        raise ConfigError(f"{subject} has changed since this form was opened: go back, and open the form again")
+def ids(values: MultiDict[str, str]) -> list[str]:
+    """Return the ids of the selected jobs."""
+    found = list(dict.fromkeys(values.getlist("id")))
+    if not found:
+        raise ConfigError("no job is selected: select at least one job in the list")
+    if len(found) > BATCH_SIZE or not all(map(is_id, found)):
+        raise ConfigError(f"id={brief(found)}: pass at most {BATCH_SIZE} job ids")
+    return found
 
 
 def edit(values: Mapping[str, str]) -> Edit:

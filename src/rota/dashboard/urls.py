@@ -38,5 +38,5 @@ def local_url(path: str, /, **query: object) -> str:
     >>> local_url("jobs", queue="a&b", task=None)
     'jobs?queue=a%26b'
     """
-    encoded = urlencode({name: value for name, value in query.items() if value not in (None, "")})
+    encoded = urlencode({name: value for name, value in query.items() if value not in (None, "")}, doseq=True)
     return f"{path}?{encoded}" if encoded else path

@@ -18,6 +18,7 @@ from rota.admin.queues import pause_end
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import NEVER, Filter, JobRow, LimitRow, State
 from rota.rules.limits.key_text import sized_key, spellings
+from rota.rules.limits.status import LimitPause, pause_of
 from rota.rules.options import check_name
 from rota.stores.base import Store
 from rota.stores.previews import previews, whole_call
@@ -63,6 +64,11 @@ def resume(store: Store, registry: LimitRegistry | None, name: str, key: str | N
         return True
     _check_limit(store, registry, name, key)
     return False
+
+
+def current_pause(store: Store, name: str, key: str | None, now: Micros) -> LimitPause | None:
+    """Return the pause of a limit or a key, if it has not ended."""
+    return next((pause for row in store.find_partitions(_partitions(name, key)) if (pause := pause_of(row, now))), None)
 
 
 def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, name: str, typed: str | None) -> Target:

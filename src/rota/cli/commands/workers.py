@@ -126,10 +126,10 @@ def _request_command(request: WorkerRequest, summary: str, details: str, until: 
             raise click.UsageError("pass either a worker's name or --all")
         deadline, app = deadline_of(wait, timeout), open_existing_app(ctx)
         asked = ask(app, request, EVERY if name is None else name)
-        if asked.workers:
+        if asked.changed:
             audit(app, request.value, asked.description)
         asked.check()
-        echo(asked.description if asked.workers else "there is no worker to ask")
+        echo(asked.description)
         if wait and asked.workers:
             wait_for(app, asked, deadline)
             echo(f"{obeyed}: {describe_workers(asked.workers)}")

@@ -257,16 +257,3 @@ if (byId("live")) {
   timer = setTimeout(refresh, document.body.dataset.refresh * 1000);
 }
 if (byId("stop")) continueSearching();
-// A bulk change continues by itself, one step per request.
-// Stop waits for the reply to the running step, because only that reply has the count.
-if (byId("continue")) {
-  const [form, stop] = [byId("continue"), byId("stop-change")];
-  const isStopped = () => preferences.get("stopped-change") === form.elements.began.value;
-  form.requestSubmit(isStopped() ? stop : null);
-  if (isStopped()) preferences.set("stopped-change", "");
-  stop.addEventListener("click", () => {
-    preferences.set("stopped-change", form.elements.began.value);
-    if (isStopped()) stop.textContent = "Stopping…";
-    else submitted.delete(form); // the browser blocks storage, so stop at once
-  });
-}

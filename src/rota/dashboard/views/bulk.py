@@ -29,13 +29,13 @@ from rota.admin.search import count_by_state, oldest_enqueued
 from rota.admin.secrets import shown_unique_key
 from rota.admin.selection import as_counted, can_change, changeable, ran_since
 from rota.codec.values import brief
-from rota.dashboard import forms
+from rota.dashboard import forms, states
 from rota.dashboard.formats import plural
-from rota.dashboard.page import Page
+from rota.dashboard.page import Page, Subject
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
-from rota.errors import ConfigError
-from rota.model import UNFINISHED, JobRow, State, Transition
+from rota.errors import ConfigError, StoreError
+from rota.model import TRANSITIONS, UNFINISHED, Edit, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
 
@@ -49,6 +49,10 @@ _SAMPLED = 200
 _SHOWN = 5
 _EARLIER_SECONDS = 1.0
 """How long the failures before a retry's period are counted."""
+_COUNTS = {"seen": "matched", "followers": "revived"} | {
+    name: name for name in ("changed", "spared", "refused", "duplicates", "dependents")
+}
+"""The counts of a `BulkChange` that the form carries from step to step, with their fields."""
 _EDIT_FIELDS = ("new_queue", "new_priority", "new_run_at")
 
 
@@ -65,10 +69,14 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     shown: dict[str, Any] = {"action": action, "filters": filters, "labels": forms.FILTERS, "back": _back(values)}
     shown |= {"values": values, "problem": problem, "status": 200 if problem is None else 400}
     if values.get("scope") != "all":
-        ids, shown["began"] = _ids(values), _began(values) if "began" in values else page.now
-        jobs = [job for job in previews(page.store).get(ids) if can_change(action, job)]
+        jobs = [job for job in page.selected_jobs if can_change(action, job)]
+        skipped = len(forms.ids(values)) - len(jobs)
+        # The list of jobs sends its time, because the states of all its rows would be too long for an address.
+        listed_at = forms.integer(values, "listed") if action in (Transition.RETRY, Transition.DELETE) else None
+        ran = set() if listed_at is None else ran_since(page.store, listed_at, jobs)
+        shown["ran"] = [job for job in jobs if job.id in ran]
+        jobs = [job for job in jobs if job.id not in ran]
         effects = effects_of(page.store, action, jobs, page.now)
-        skipped = len(ids) - len(jobs)
         jobs = [job for job in jobs if job.id not in effects.refused]
         shown["oldest"] = min((job.created_at for job in jobs), default=None)
         shown |= {
@@ -123,8 +131,8 @@ def _count_earlier(page: Page, search: Search, count: MatchCount) -> tuple[int, 
 
 def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[FailureGroup], bool]:
     """Return the errors of more jobs than the sample has, and whether no other matching job can have one."""
-    states = {*search.filter.states}
-    waiting, failed = states.intersection(WAITING), State.FAILED in states
+    wanted = {*search.filter.states}
+    waiting, failed = wanted.intersection(WAITING), State.FAILED in wanted
     if not (waiting or failed):
         return [], True
     rest = replace(search, states=(), queue=None, task=None, failing=False, error_type=None, error_group=None)
@@ -165,6 +173,23 @@ def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
     return MatchCount(jobs, scanned, before, step.began, sample[:_SAMPLED], oldest)
 
 
+def current_jobs(page: Page) -> list[Subject]:
+    """Return the selected jobs that the form would change. A change of all matching jobs carries their number instead."""
+    values = page.request.form
+    if values.get("scope") == "all":
+        return []
+    action = Transition.RETRY if values.get("action") == "retry-followers" else _action(values)
+    return [Subject(states.job(job, action), job=job) for job in page.selected_jobs if job.state in TRANSITIONS[action]]
+
+
+def refuse(page: Page) -> Response:
+    """Show a refused change of selected jobs, with a link to the change of those that are still as they were shown."""
+    values, changed = page.request.form, {each.job.id for each in page.changed if each.job}
+    rest = [id for id in forms.ids(values) if id not in changed]
+    others = page.url("jobs/change", action=values["action"], id=rest, **forms.filters_of(values)) if rest else None
+    return page.render("refused.html", live=False, back=page.root + _back(values), others=others)
+
+
 def change(page: Page) -> Response:
     values = page.request.form
     if values.get("action") == "retry-followers":
@@ -180,20 +205,18 @@ def change(page: Page) -> Response:
 
 def _change_selected(page: Page, wanted: Change) -> Response:
     values, action = page.request.form, wanted.transition
-    ids = _ids(values)
-
-    # A job that finished after the user saw it is left alone: a retry must not run it a second time.
-    def allowed(id: str) -> tuple[State, ...]:
-        seen = forms.STATES.get(values.get(f"seen-{id}", ""), ())
-        return UNFINISHED if seen and not seen[0].final else seen
-
+    ids = forms.ids(values)
+    rows = [job for job in page.selected_jobs if job.state in TRANSITIONS[action]]
+    if wanted.edit is not None and rows and not any(_is_changed_by(wanted.edit, job) for job in rows):
+        return page.redirect(_back(values), "Nothing was changed: these are the current values.", succeeded=False)
+    # Workers take no form's lock, so the store leaves a job alone that has finished since it was read.
+    allowed = {job.id: (job.state,) if job.state.final else UNFINISHED for job in rows}
     with page.changing(wanted) as bulk:
-        rows = _not_run_since(page, bulk, ids)
         # A retry goes oldest first, which keeps the order of a sequence.
         ordered = next(admin_jobs.in_order(action, rows), []) if action is Transition.RETRY else [row.id for row in rows]
-        for only, alike in groupby(ordered, allowed):
+        for only, alike in groupby(ordered, allowed.__getitem__):
             bulk.apply_to_ids(list(alike), only)
-        message = _summary(action, bulk.changed, len(ids), bulk.followers) + _notes(bulk)
+        message = _summary(action, bulk, len(ids))
         if bulk.running:
             message += f" {plural(bulk.running)} will stop when the task function notices."
         message += _advice(bulk.stranded())
@@ -202,28 +225,20 @@ def _change_selected(page: Page, wanted: Change) -> Response:
     return page.redirect(target, message, succeeded=bulk.changed == len(ids))
 
 
-def _not_run_since(page: Page, bulk: BulkChange, ids: list[str]) -> list[JobRow]:
-    """Return these jobs in order. A retry or a delete spares those that have run since the user saw them."""
-    found = {row.id: row for row in previews(page.store).get(ids)}
-    ran: set[str] = set()
-    if "began" in page.request.form and bulk.change.transition in (Transition.RETRY, Transition.DELETE):
-        ran = ran_since(page.store, _began(page.request.form), list(found.values()))
-    bulk.spared = len(ran)
-    return [found[id] for id in ids if id in found and id not in ran]
+def _is_changed_by(edit: Edit, job: JobRow) -> bool:
+    return (
+        edit.queue not in (None, job.queue) or edit.priority not in (None, job.priority) or edit.run_at not in (None, job.due)
+    )
 
 
 def _retry_with_followers(page: Page) -> Response:
-    ids = _ids(page.request.form)
+    ids = forms.ids(page.request.form)
     with page.changing(Change(Transition.RETRY, followers=True)) as bulk:
-        bulk.apply_to_ids([row.id for row in _not_run_since(page, bulk, ids)], (State.FAILED, State.CANCELLED))
-        followers = plural(bulk.followers, "follower")
-        message = f"Retried {plural(len(ids))} and {followers}."
-        succeeded = bulk.changed == len(ids)
+        bulk.apply_to_ids(ids, (State.FAILED, State.CANCELLED))
+        message, succeeded = _summary(Transition.RETRY, bulk, len(ids)), bulk.changed == len(ids)
         if bulk.followers and not bulk.changed:  # a later debounced call has taken their parent's place
-            message, succeeded = f"Retried {followers}.", True
-        elif not succeeded:
-            message = _summary(Transition.RETRY, bulk.changed, len(ids)) + (f" Retried {followers}." if bulk.followers else "")
-        message += _notes(bulk) + _advice(bulk.stranded())
+            message, succeeded = f"Retried {plural(bulk.followers, 'follower')}.{_notes(bulk)}", True
+        message += _advice(bulk.stranded())
     return page.redirect(_back(page.request.form), message, succeeded=succeeded)
 
 
@@ -252,21 +267,33 @@ def _change_matching(page: Page, wanted: Change) -> Response:
         bulk.matching = describe_filters(
             filters | {"key": shown_unique_key(page.store, page.site.redactor, search.task, search.key)}
         )
-        bulk.seen, bulk.changed, bulk.followers, bulk.spared, bulk.dependents, stranded = (
-            forms.integer(values, name) or 0 for name in ("matched", "changed", "revived", "spared", "dependents", "stranded")
-        )
-        while True:
-            _, before = bulk.apply_to_page(find, search, began, before)
-            if before is None or monotonic() >= deadline:
-                break
-        stranded += bulk.stranded().jobs
+        for name, field in _COUNTS.items():
+            setattr(bulk, name, forms.integer(values, field) or 0)
+        bulk.refusals.update(values.get("refusals", "").splitlines())
+        stranded = forms.integer(values, "stranded") or 0
+        try:
+            while True:
+                _, before = bulk.apply_to_page(find, search, began, before)
+                if before is None or monotonic() >= deadline:
+                    break
+            stranded += bulk.stranded().jobs
+        except StoreError:
+            page.to_repeat.poplist("recounted")
+            for name, value in (_position(bulk, before, stranded) | {"interrupted": 1}).items():
+                page.to_repeat[name] = str(value or "")
+            raise
     if before is None:
         counted = max(bulk.seen, total or 0)
-        message = _summary(action, bulk.changed, counted, bulk.followers) + _notes(bulk) + _advice(Stranded(stranded))
+        message = _summary(action, bulk, counted, "interrupted" in values) + _advice(Stranded(stranded))
         return page.redirect(_back(values), message, succeeded=0 < counted == bulk.changed)
-    position = {"before": before, "recorded": bulk.recorder and bulk.recorder.at, "matched": bulk.seen, "changed": bulk.changed}
-    position |= {"revived": bulk.followers, "spared": bulk.spared, "dependents": bulk.dependents, "stranded": stranded}
-    return _progress(page, f"{PAST_TENSE[action].capitalize()} {plural(bulk.changed)} so far.", position)
+    summary = f"{PAST_TENSE[action].capitalize()} {plural(bulk.changed)} so far."
+    return _progress(page, summary, _position(bulk, before, stranded))
+
+
+def _position(bulk: BulkChange, before: str | None, stranded: int) -> dict[str, Any]:
+    """Return the fields from which the next request continues a change."""
+    position = {"before": before, "recorded": bulk.recorder and bulk.recorder.at, "stranded": stranded}
+    return position | {field: getattr(bulk, name) for name, field in _COUNTS.items()} | {"refusals": "\n".join(bulk.refusals)}
 
 
 def _stopped(page: Page, action: Transition) -> Response:
@@ -296,10 +323,12 @@ def _progress(page: Page, summary: str, position: dict[str, Any]) -> Response:
     """Render the form that continues a change of all matching jobs."""
     values = page.request.form
     carried = {name: values.get(name) for name in ("action", "scope", "began", "total", "from", "followers", *_EDIT_FIELDS)}
+    carried["interrupted"] = values.get("interrupted")
     return page.render(
         "progress.html",
         live=False,
         action=_action(values),
+        confirmation=page.url("jobs/change", action=values["action"], scope="all", **forms.filters_of(values)),
         summary=summary,
         matched=position["matched"],
         total=forms.integer(values, "total"),
@@ -320,15 +349,6 @@ def _began(values: Mapping[str, str]) -> Micros:
     if began is None or not 0 < began < _LATEST:
         raise ConfigError("the change was not confirmed: start it from the job list")
     return began
-
-
-def _ids(values: MultiDict[str, str]) -> list[str]:
-    ids = list(dict.fromkeys(values.getlist("id")))
-    if not ids:
-        raise ConfigError("no job is selected: select at least one job in the list")
-    if len(ids) > admin_jobs.BATCH_SIZE or not all(map(is_id, ids)):
-        raise ConfigError(f"id={brief(ids)}: pass at most {admin_jobs.BATCH_SIZE} job ids")
-    return ids
 
 
 def _selection(filters: Mapping[str, str], action: Transition) -> Search:
@@ -362,13 +382,17 @@ def _advice(stranded: Stranded) -> str:
     return f" {stranded.advice}." if stranded.jobs else ""
 
 
-def _summary(action: Transition, changed: int, wanted: int, followers: int = 0) -> str:
-    if changed == wanted:
-        return f"{PAST_TENSE[action].capitalize()} {plural(changed)}{_and_followers(followers)}."
-    unique = (
-        ", or an unfinished job has the same unique key, or they are Celery tasks that cannot run again"
-        if action is Transition.RETRY
-        else ""
-    )
-    done = f"{PAST_TENSE[action].capitalize()} {changed:,} of {plural(wanted)}{_and_followers(followers)}"
-    return f"{done}. The rest changed state or no longer exist{unique}."
+def _summary(action: Transition, bulk: BulkChange, wanted: int, was_interrupted: bool = False) -> str:
+    """Report how many of the wanted jobs were changed, and why the others were not."""
+    verb, followers = PAST_TENSE[action].capitalize(), _and_followers(bulk.followers)
+    if bulk.changed == wanted:
+        return f"{verb} {plural(wanted)}{followers}.{_notes(bulk)}"
+    amount = f"{bulk.changed:,} of {plural(wanted)}{followers}"
+    if was_interrupted:
+        return f"{verb} at least {amount}. The reply to one step was lost, so its jobs are not counted.{_notes(bulk)}"
+    message = f"{verb} {amount}.{_notes(bulk)}"
+    if bulk.duplicates:
+        message += f" {plural(bulk.duplicates)} not retried: an unfinished job has the same unique key."
+    if others := max(0, wanted - bulk.changed - bulk.refused - bulk.duplicates - bulk.spared):
+        message += f" {plural(others)} had changed state or no longer existed."
+    return message

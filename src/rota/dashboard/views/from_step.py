@@ -7,40 +7,50 @@ from werkzeug.wrappers import Response
 from rota.admin.bulk import Change
 from rota.admin.dependencies.followers import cancelled_followers
 from rota.admin.steps.retry_plan import RetryPlan, retry_plan
-from rota.dashboard import forms
+from rota.admin.steps.waits import steps_of
+from rota.dashboard import states
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
 from rota.errors import ConfigError, MoveRefused
-from rota.model import Transition
+from rota.model import JobRow, Transition
 
 _MAX_FOLLOWERS = 100
 
 
-def retry(page: Page) -> Response:
+def form(page: Page, problem: str | None = None) -> Response:
     page.require_operator()
-    values, problem = page.request.values, None
-    job = page.job(values.get("id", ""))
-    shown = page.shown_steps(job)
+    job = page.job(page.request.values.get("id", ""))
+    steps, earlier = steps_of(page.store, job)
     try:
-        step = shown.saved_step(values.get("step", ""))
-        plan = retry_plan(page.store, job, step).without_secrets(shown)
+        _, plan = _plan(page, job)
     except (ConfigError, MoveRefused) as error:
         return page.redirect(f"jobs/{job.id}", f"{str(error)[:1].upper()}{str(error)[1:]}.", succeeded=False)
-    if page.request.method == "POST":
-        try:
-            plan.check_current(forms.integer(values, "claim"), values.get("state"))
-            return _apply(page, plan, step, followers="followers" in values, keep_signals="keep_signals" in values)
-        except MoveRefused as error:
-            problem = str(error)
     return page.render(
         "from_step.html",
         live=False,
         status=409 if problem else 200,
         problem=problem,
         job=job,
+        state=states.workflow(job, earlier + len(steps)),
         plan=plan,
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )
+
+
+def retry(page: Page) -> Response:
+    values = page.request.form
+    try:
+        step, plan = _plan(page, page.job(values["id"]))
+        return _apply(page, plan, step, followers="followers" in values, keep_signals="keep_signals" in values)
+    except (ConfigError, MoveRefused) as error:
+        return form(page, str(error))
+
+
+def _plan(page: Page, job: JobRow) -> tuple[str, RetryPlan]:
+    """Return the stored name of the chosen step, and what a retry from it would do."""
+    shown = page.shown_steps(job)
+    step = shown.saved_step(page.request.values.get("step", ""))
+    return step, retry_plan(page.store, job, step).without_secrets(shown)
 
 
 def _apply(page: Page, plan: RetryPlan, step: str, *, followers: bool, keep_signals: bool) -> Response:

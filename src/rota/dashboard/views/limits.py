@@ -15,9 +15,10 @@ from rota.admin.audit import limit_subject, overrides_by
 from rota.admin.limits import change_key_size, list_limits, pauses, set_size
 from rota.admin.limits.shown import hidden_keys
 from rota.codec.values import brief
-from rota.dashboard import forms
+from rota.dashboard import forms, states
+from rota.dashboard.actions import pause_subject
 from rota.dashboard.formats import duration
-from rota.dashboard.page import Page
+from rota.dashboard.page import Page, Subject
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
 from rota.rules.limits.sizes import own_burst
@@ -58,6 +59,7 @@ def index(page: Page, problem: str | None = None) -> Response:
         unkeyed={name for name, limit in declared.items() if limit.key is None},
         listed=listed,
         hidden=hidden,
+        key_states={limit: _key_states(rows) for limit, rows in listed.items()},
         most=_MAX_PARTITIONS,
         burst_phrase=burst_phrase,
         name=name,
@@ -67,6 +69,12 @@ def index(page: Page, problem: str | None = None) -> Response:
         live=problem is None,
         status=200 if problem is None else 400,
     )
+
+
+def _key_states(rows: list[tuple[int, LimitStatus]]) -> list[str]:
+    """Return the states that a form may change if its key is typed: that of an unset key, and those of the listed keys."""
+    sizes = [states.size(each.key_size, each.key_burst) for _, each in rows]
+    return [states.size(None, None), *sizes, *(states.pause(each.pause) for _, each in rows if each.pause)]
 
 
 def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[str, bool]:
@@ -95,15 +103,24 @@ def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, L
     return chosen or ranked[:_MAX_PARTITIONS] + sized[:_MAX_SIZED]
 
 
+def current_size(page: Page) -> list[Subject]:
+    name = page.request.form["name"]
+    target = _target(page, name)
+    if target.key is None:
+        size = page.store.overrides().get(name)
+    else:
+        size = page.store.find_key_sizes([(name, target.key)]).get((name, target.key))
+    text = "is not overridden" if size is None else f"is set to {size}{burst_phrase(own_burst(size))}"
+    state = states.size(None if size is None else str(size), own_burst(size))
+    return [Subject(state, f"The size of {target.subject} {text}.")]
+
+
 def override(page: Page) -> Response:
     form = page.request.form
     name, size = form["name"], None if "clear" in form else form["size"].strip()
     key = form.get("key", "").strip()
     try:
         burst = None if not size else _burst(form.get("burst", "").strip())
-        if "seen" in form:  # a form in which the key is typed shows no size
-            current = page.store.find_key_sizes([(name, key)]).get((name, key)) if key else page.store.overrides().get(name)
-            forms.check_current(form, "the size", "" if current is None else f"{current}{burst_phrase(own_burst(current))}")
         if key:
             return _override_key(page, name, size or None, key, burst)
         stored, warning = set_size(page.store, page.app._limit_registry, name, size, page.app.now(), burst=burst)
@@ -130,6 +147,13 @@ def _override_key(page: Page, name: str, size: str | None, key: str, burst: int 
     message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"
     message += f"{', but' if done else ', and'} {warning}" if warning else "."
     return page.redirect("limits", message, succeeded=bool(done and not warning))
+
+
+def current_pause(page: Page) -> list[Subject]:
+    name = page.request.form["name"]
+    target = _target(page, name)
+    pause = pauses.current_pause(page.store, name, target.key, page.now)
+    return [] if pause is None else [pause_subject(target.subject, pause)]
 
 
 def pause(page: Page) -> Response:

@@ -8,7 +8,6 @@ from werkzeug.wrappers import Response
 
 from rota._utils.ids import new_id
 from rota.admin.messages.inbox import check_message
-from rota.admin.steps.waits import steps_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value
@@ -19,7 +18,7 @@ from rota.tasks.redaction.placeholders import check_value
 
 def form(page: Page) -> Response:
     page.require_operator()
-    return _render(page, page.job(page.request.args.get("id", "")))
+    return _render(page, page.job(page.request.values.get("id", "")))
 
 
 def post(page: Page) -> Response:
@@ -50,7 +49,8 @@ def post(page: Page) -> Response:
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
     shown = page.shown_steps(job)
-    pending = [shown.step(step) for step in steps_of(page.store, job)[0] if step.pending and step.kind != "signal"]
+    saved = page.steps(job)
+    pending = [step for step in saved["steps"] if step.pending and step.kind != "signal"]
     awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.awaited]))
     name, expected = page.request.values.get("name", awaited[0] if len(awaited) == 1 else ""), None
     with suppress(ConfigError):  # the name is missing or invalid
@@ -60,11 +60,12 @@ def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool
         live=False,
         status=400 if problem else 200,
         job=job,
-        message_id=new_id(),  # a double click posts one message
+        message_id=page.request.form.get("message_id") or new_id(),  # a double click posts one message
         name=name,
         awaited=awaited,
         expected=expected,
         form_for=form_for,
         problem=problem and f"Nothing was posted: {problem}.",
         misfit=misfit,
+        saved=saved,
     )

@@ -13,9 +13,12 @@ from rota.admin.audit import AuditRecord, pauses_by, schedule_subject
 from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app.schedules import ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
+from rota.codec.values import brief
 from rota.dashboard import forms
+from rota.dashboard.actions import check_seen
 from rota.dashboard.argument_form import outline_of
-from rota.dashboard.page import Page
+from rota.dashboard.formats import utc
+from rota.dashboard.page import Page, Subject
 from rota.dashboard.urls import local_url
 from rota.errors import ArgumentsError, ConfigError
 from rota.model import StoredSchedule
@@ -66,12 +69,12 @@ def form(page: Page) -> Response:
         return _render_form(page, {"new": "1", "name": "default", "task": page.request.args.get("task", "")})
     if (schedule := _find(page, page.request.args)) is None or not schedule.stored:
         return _missing(page)
-    values = _values_of(page, schedule)
-    return _render_form(page, values | {"task": schedule.task, "name": schedule.name, "seen": forms.fingerprint(values)})
+    names = {"task": schedule.task, "name": schedule.name, "seen": page.schedule_state(schedule)}
+    return _render_form(page, _values_of(page, schedule) | names)
 
 
 def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
-    """Return the editable fields of a stored schedule. Its runs change none of them."""
+    """Return the editable fields of a stored schedule."""
     job = schedule.job
     assert job is not None
     # The form never holds a secret or its placeholder: without arguments, the stored ones stay.
@@ -94,6 +97,28 @@ def _in_own_zone(time: str | None, zone: str) -> str:
     return "" if time is None else time_text(timestamp_of(time, "time"), zone)
 
 
+def current(page: Page) -> list[Subject]:
+    schedule = _find(page, page.request.form)
+    return [] if schedule is None else [_subject(page, schedule)]
+
+
+def current_pause(page: Page) -> list[Subject]:
+    schedule = _find(page, page.request.form)
+    if schedule is None or schedule.status != "paused":
+        return []
+    return [_subject(page, schedule, _pauses(page, [schedule]).get((schedule.task, schedule.name)))]
+
+
+def _subject(page: Page, schedule: Schedule, pause: AuditRecord | None = None) -> Subject:
+    text = f"Schedule {schedule.name!r} of task {schedule.task!r} runs at {schedule.cron} ({schedule.zone})"
+    if (job := schedule.job) is not None:
+        arguments = brief(page.secrets(job).arguments())
+        text += f", with the arguments {arguments}, in queue {job.queue!r} with priority {job.priority}"
+    if pause is not None:
+        text += f". It was paused by {pause.user} at {utc(pause.at)}"
+    return Subject(page.schedule_state(schedule, pause and pause.at), f"{text}.")
+
+
 def save(page: Page) -> Response:
     """Add or edit a schedule, or with `preview` show its next runs."""
     values = page.request.form
@@ -101,7 +126,7 @@ def save(page: Page) -> Response:
     task, name = (values[field].strip() if new else values[field] for field in ("task", "name"))
 
     def check(stored: StoredSchedule, now: Micros) -> None:
-        forms.check_current(values, "the schedule", forms.fingerprint(_values_of(page, listed_stored(stored, now))))
+        check_seen(page, [_subject(page, listed_stored(stored, now))])
 
     try:
         entered = _form_of(values, None if new else _find(page, values))
@@ -110,13 +135,15 @@ def save(page: Page) -> Response:
         change = ScheduleEdit.from_form(page.app._client, task, name, entered, new=new, check=check)
         if "preview" in values and (stored := change.preview().stored) is not None:
             return _render_form(page, values, preview=listed_stored(stored, page.now))
-        change.apply()
+        is_changed = change.apply()
     except (ConfigError, ArgumentsError) as error:
         return refused_form(page, str(error), 400)
+    if not is_changed:
+        return _unchanged(page, task, name, "already had these values")
     return _done(page, "add" if new else "edit", "added" if new else "edited", task, name)
 
 
-def refused_form(page: Page, problem: str, status: int) -> Response:
+def refused_form(page: Page, problem: str | None = None, status: int = 400) -> Response:
     """Show the submitted form again. It reads the store only for invalid input, which has status 400."""
     return _render_form(page, page.request.form, problem, status)
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from werkzeug.wrappers import Response
 
 from rota.admin.messages.signal_checks import check_signal, was_late
-from rota.admin.steps.waits import marks_of, steps_of
+from rota.admin.steps.waits import marks_of
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value
@@ -16,7 +16,7 @@ from rota.tasks.redaction.placeholders import check_value
 
 def form(page: Page) -> Response:
     page.require_operator()
-    return _render(page, page.job(page.request.args.get("id", "")))
+    return _render(page, page.job(page.request.values.get("id", "")))
 
 
 def send(page: Page) -> Response:
@@ -50,7 +50,8 @@ def send(page: Page) -> Response:
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:
     shown = page.shown_steps(job)
-    pending = [shown.step(step) for step in steps_of(page.store, job)[0] if step.pending and step.kind != "message"]
+    saved = page.steps(job)
+    pending = [step for step in saved["steps"] if step.pending and step.kind != "message"]
     awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.name]))
     name = page.request.values.get("name", awaited[0] if len(awaited) == 1 else "")
     return page.render(
@@ -64,4 +65,5 @@ def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool
         form_for=form_for,
         problem=problem and f"Nothing was sent: {problem}.",
         misfit=misfit,
+        saved=saved,
     )

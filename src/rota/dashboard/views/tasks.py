@@ -13,9 +13,10 @@ from rota._utils.clock import SECOND
 from rota.admin import Activity, Summary
 from rota.admin.queues import pause_task, task_pause_warning
 from rota.dashboard import forms
+from rota.dashboard.actions import pause_subject
 from rota.dashboard.charts import PERIODS, period_of
 from rota.dashboard.formats import duration
-from rota.dashboard.page import Page
+from rota.dashboard.page import Page, Subject
 from rota.dashboard.urls import local_url
 from rota.model import State
 
@@ -77,6 +78,11 @@ def index(page: Page) -> Response:
         rows.append(TaskRow(name, waiting, held, running, retrying[name], failed, summaries.get(name), size))
     rows, order = forms.sorted_rows(page.request.args, rows, _ORDERS, "attempts")
     return page.render("tasks.html", tasks=rows, period=period, order=order, omitted=len(seen - names))
+
+
+def current_pause(page: Page) -> list[Subject]:
+    task = page.request.form["task"]
+    return [pause_subject(f"task {task!r}", page.paused_tasks[task])] if task in page.paused_tasks else []
 
 
 def pause(page: Page) -> Response:

@@ -11,11 +11,12 @@ from werkzeug.wrappers import Response
 from rota._utils.formats import format_size
 from rota.admin.batches import running_jobs
 from rota.admin.workers import ask
-from rota.dashboard import forms
-from rota.dashboard.page import Page
+from rota.dashboard import forms, states
+from rota.dashboard.page import Page, Subject
 from rota.errors import ConfigError, NotSupported
 from rota.model import State, WorkerRow
 from rota.model.states import WorkerRequest
+from rota.rules.queues.pauses import EVERY
 from rota.stores.shared.usage import usage_of
 
 
@@ -35,9 +36,21 @@ def index(page: Page) -> Response:
         "started": lambda worker: worker.started_at,
     }
     workers, order = forms.sorted_rows(page.request.args, page.workers, orders, "name")
+    shown = {each.id: states.worker(each) for each in page.live_workers}
     return page.render(
-        "workers.html", workers=workers, order=order, claimed=claimed, slots=slots, usage=usage, size=format_size
+        "workers.html", workers=workers, order=order, claimed=claimed, slots=slots, usage=usage, size=format_size, states=shown
     )
+
+
+def current(page: Page) -> list[Subject]:
+    name = page.request.form["worker"]
+    return [
+        Subject(
+            states.worker(each), f"Worker {each.name} {'is quiet' if each.will_be_quiet else 'claims jobs'}."
+        )
+        for each in page.live_workers
+        if name in (EVERY, each.id) and each.takes_requests and not each.stopping
+    ]
 
 
 def quiet(page: Page) -> Response:
@@ -55,11 +68,11 @@ def stop(page: Page) -> Response:
 def _ask(page: Page, request: WorkerRequest) -> Response:
     try:
         asked = ask(page.app, request, page.request.form["worker"])
-        if asked.workers:
+        if asked.changed:
             page.audit(request.value, asked.description)
         asked.check()
     except (ConfigError, NotSupported) as error:
         return page.redirect("workers", f"{str(error)[:1].upper()}{str(error)[1:]}.", succeeded=False)
-    if not asked.workers:
-        return page.redirect("workers", "There is no worker to ask.", succeeded=False)
+    if not asked.changed:
+        return page.redirect("workers", f"{asked.description[0].upper()}{asked.description[1:]}.", succeeded=False)
     return page.redirect("workers", f"A{asked.description[1:]}. Workers obey with their next heartbeat.")

@@ -114,7 +114,7 @@ def limit_status(
         burst=None if bucket is None else bucket.burst,
         left=None if bucket is None else bucket.burst - math.ceil(units_in_use(bucket, usage, now)),
         key_size=None if key_size is None else str(key_size),
-        pause=_pause_of(row, now),
+        pause=pause_of(row, now),
         set_burst=own_burst(override),
         key_burst=own_burst(key_size),
     )
@@ -125,7 +125,7 @@ def burst_phrase(burst: int | None) -> str:
     return "" if burst is None else f" with a burst of {burst}"
 
 
-def _pause_of(row: LimitRow, now: Micros) -> LimitPause | None:
+def pause_of(row: LimitRow, now: Micros) -> LimitPause | None:
     if row.paused_at is None or row.paused_until is None or row.paused_until <= now:
         return None
     return LimitPause(row.paused_at, None if row.paused_until == NEVER else row.paused_until, row.paused_by or "")

@@ -27,10 +27,11 @@ from rota.rules.history.series import (
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.transfer import store as transfer
 from rota.stores.shared import transfer_lock
+from rota.stores.shared.series import FORM_LOCK
 
 _URGENT = frozenset(
     {SUPERVISOR_REQUESTS, RESUMED, STACK_REQUESTS, STACKS, AUDIT, AUDIT_SUBJECTS, *AUDIT_JOBS, APP_RETENTIONS}
-    | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE}
+    | {CELERY_NOTICES, CELERY_NOTICES_VERSION, HOOK_NOTICES_VERSION, TENANTS, TENANTS_SINCE, FORM_LOCK}
 )
 """The series that are written even at the server's memory limit. Operators' commands, pruning and running jobs write them."""
 
