@@ -1,26 +1,44 @@
-"""Stopping a bulk change in Chromium, while one of its steps is under way."""
+"""Stopping or leaving a bulk change in Chromium, while one of its steps is under way."""
 
 from __future__ import annotations
 
 import pytest
+from playwright.sync_api import expect
 
-from dashboard.test_browser import reports, served
+from dashboard.test_browser import click, reports, served
 from rota.dashboard.views import bulk
 
 pytestmark = pytest.mark.slow
 
-PRESS_STOP = """addEventListener("submit", (event) => {
-  if (event.target.id === "continue" && !event.submitter) queueMicrotask(() => document.getElementById("stop-change").click());
-})"""
-"""Playwright cannot click in a page that is being left."""
 
-
-def test_the_count_includes_the_step_that_was_running(page, memory, monkeypatch):
+@pytest.fixture
+def steps(page, memory, monkeypatch):
+    """Start to cancel 1,100 jobs, and hold back the second of its three steps."""
     monkeypatch.setattr(bulk, "STEP_SECONDS", 0)
     memory.task(name="tick")(lambda: None).enqueue_many([()] * 1_100)
-    page.add_init_script(PRESS_STOP)
+    held = []
     with served(memory) as url:
-        page.goto(f"{url}/jobs/change?action=delete&scope=all")
-        page.get_by_role("button", name="Delete 1,100 jobs").click()
-        reports(page, "Stopped. Deleted 1,000 of 1,100 jobs.")
-    assert len(memory.jobs(limit=1_000)) == 100
+        page.route("**/jobs/change", lambda route: route.continue_() if held or is_page(route) else held.append(route))
+        page.goto(f"{url}/jobs/change?action=cancel&scope=all")
+        click(page, "Cancel 1,100 jobs")
+        while not held:
+            expect(page.locator("#position")).to_contain_text("Cancelled 500 jobs so far.")
+        yield held
+
+
+def is_page(route):
+    return route.request.is_navigation_request()
+
+
+def test_the_count_includes_the_running_step_and_back_repeats_nothing(page, memory, steps):
+    click(page, "Stop")
+    steps[0].continue_()
+    reports(page, "Stopped. Cancelled 1,000 of 1,100 jobs.")
+    page.go_back()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Cancel 100 jobs?")
+    assert len(memory.jobs(status="queued", limit=1_000)) == 100
+
+
+def test_a_reload_asks_before_it_changes_the_rest(page, steps):
+    page.reload()
+    expect(page.get_by_role("heading", level=1)).to_have_text("Cancel 600 jobs?")

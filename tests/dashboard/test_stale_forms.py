@@ -1,0 +1,163 @@
+"""A form changes only what its page showed, and reports truly what it changed."""
+
+from __future__ import annotations
+
+import re
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from urllib.parse import urljoin, urlsplit
+
+import pytest
+from msgspec.structs import replace
+
+import rota.dashboard
+from dashboard.shop import PAGES, SAME_ORIGIN, client_of, elements, fill, form_of, post, submit, text
+from rota import Limit, current_job
+from rota.admin import jobs as admin_jobs
+from rota.dashboard import actions
+from rota.dashboard.routes import ROUTES
+from rota.dashboard.views import bulk, queues
+from rota.errors import StoreUnavailable
+from rota.model import SeriesRow
+from rota.stores.shared.series import FORM_LOCK
+from rota.testing.contract.helpers import worker_row
+
+ACTIONS = {rule.rule: rule.endpoint for rule in ROUTES.iter_rules() if "POST" in rule.methods}
+
+
+def forms_of(response):
+    """Return the path and the hidden fields of each form that posts."""
+    found = []
+    for tag, each in elements(response):
+        if tag == "form":
+            found.append((each.get("method"), urlsplit(urljoin(response.request.url, each["action"])).path, {}))
+        elif each.get("type") == "hidden":
+            found[-1][2][each["name"]] = each["value"]
+    return [(path, fields) for method, path, fields in found if method == "post"]
+
+
+def add_worker(app, **fields):
+    app.store.join(row := replace(worker_row(), takes_requests=True, **fields))
+    return row
+
+
+def test_every_route_that_changes_something_refuses_a_state_that_its_page_did_not_show(memory):
+    shop, client = fill(memory), client_of(memory)
+    flow = memory.task(name="flow", queue="flows")(lambda: current_job().receive("approval", bool)).enqueue()
+    memory.drain(["flows"])
+    add_worker(memory)
+    add_worker(memory, quiet=True)
+    paths = [*PAGES, "/?task=greet", "/schedules/show?task=greet&name=default", f"/jobs/{flow.id}"]
+    paths += [f"/jobs/{form}?id={flow.id}&step=approval&name=approval" for form in ("signal", "post", "from-step")]
+    paths += [f"/jobs/arguments?id={shop.failed[0].id}", f"/jobs/change?action=delete&id={flow.id}"]
+    memory.tasks["add"].save_schedule("@daily", 1, 2)
+    paths += ["/schedules/show?task=add&name=default", "/schedules/edit?task=add&name=default"]
+    forms = [form for path in paths for form in forms_of(client.get(path))]
+    for path, fields in forms:  # so that there is a pause to resume, and one to replace
+        if path.endswith("/pause"):
+            post(client, path, fields)
+    forms += [form for path in paths for form in forms_of(client.get(path))]
+    before = memory.audit_log()
+
+    replies = {}
+    for path, fields in forms:
+        assert "seen" in fields, path
+        reply = client.post(path, data={"action": "retry"} | fields | {"seen": "older"}, headers=SAME_ORIGIN)
+        replies[path] = (reply.status_code, "your page was out of date" in text(reply))
+        assert replies[path] == (409, True), (path, fields)
+    assert memory.audit_log() == before
+    assert set(ACTIONS) - set(replies) == {"/jobs/new", "/jobs/stack"} == {path for path in ACTIONS if not ACTIONS[path].read}
+
+
+def test_every_form_in_a_template_carries_its_state():
+    templates = Path(rota.dashboard.__file__).with_name("templates")
+    lacking = {
+        path.name
+        for path in templates.iterdir()
+        for form in re.findall(r'<form[^>]*method="post".*?</form>', path.read_text("utf-8"), re.DOTALL)
+        if not re.search(r"\b(seen|seen_steps|target)\(", form)
+    }
+    assert lacking == {"error.html", "progress.html"}  # they pass on the fields of a form that was sent
+
+
+@pytest.mark.all_stores
+def test_of_two_forms_that_are_sent_at_once_one_is_refused(app, monkeypatch):
+    pause, tries, second = queues.admin.pause, [], []
+
+    def pause_while_another_form_waits(*args):
+        if not second:
+            second.append(pool.submit(send, "60"))
+            while not tries and not second[0].done():
+                sleep(0.001)
+        pause(*args)
+
+    def send(seconds):
+        return post(client_of(app), "/queues/pause", {"queue": "mail", "seconds": seconds, "seen": ""}).status_code
+
+    sleep = actions.time.sleep
+    monkeypatch.setattr(actions, "time", type("Time", (), {"sleep": lambda seconds: (tries.append(1), sleep(seconds))}))
+    monkeypatch.setattr(queues.admin, "pause", pause_while_another_form_waits)
+    with ThreadPoolExecutor() as pool:
+        assert (send(""), second[0].result()) == (200, 409)
+    assert [each.until for each in app.store.pauses()] == [None]
+
+
+def test_the_lock_of_a_dashboard_that_died_is_taken_over(memory, monkeypatch):
+    monkeypatch.setattr(actions, "_LOCK_SECONDS", 0.05)
+    memory.store.put_series(SeriesRow(FORM_LOCK, 0, "dead"))
+    assert "Paused queue" in text(post(client_of(memory), "/queues/pause", {"queue": "mail", "seen": ""}))
+
+
+def test_a_typed_key_needs_no_confirmation_unless_it_has_changed(memory):
+    memory.task(name="send", concurrency=Limit(2, name="mail", key=lambda to: to))(lambda to: None)
+    memory.set_limit("mail", 3, key="acme")
+    client = client_of(memory)
+    [form, *_] = [fields for path, fields in forms_of(client.get("/limits")) if path == "/limits/override"]
+    assert post(client, "/limits/override", form | {"key": "acme", "size": "4"}).status_code == 200
+    assert "is set to 4" in text(post(client, "/limits/override", form | {"key": "acme", "size": "5"}))
+
+
+def test_a_job_that_has_had_an_attempt_is_cancelled_without_a_further_click(memory):
+    job, client = memory.task(name="flaky", retry=60)(lambda: 1 / 0).enqueue(), client_of(memory)
+    page = client.get(f"/jobs/{job.id}")
+    memory.drain()
+    assert "Cancelled 1 job." in text(submit(client, page, action="cancel"))
+
+
+def test_a_pause_and_its_audit_record_name_one_author(memory):
+    post(client_of(memory, "operator"), "/queues/pause", {"queue": "mail"})
+    assert memory.store.pauses()[0].by == memory.audit_log()[0].user
+
+
+def test_a_request_or_an_edit_that_changes_nothing_is_not_reported_or_audited_as_a_change(memory):
+    client, job, worker = client_of(memory), memory.send("greet"), add_worker(memory, name="old", queues=[])
+    assert "worker old is already stopping" in text(post(client, "/workers/quiet", {"worker": worker.id}))
+    page = client.get(f"/jobs/change?action=edit&id={job.id}")
+    assert "these are the current values" in text(submit(client, page, new_queue="default", new_priority="0"))
+    assert memory.audit_log() == []
+
+
+def test_a_change_that_is_sent_again_after_an_outage_counts_the_jobs_before_it(memory, monkeypatch):
+    memory.task(name="tick")(lambda: None).enqueue_many([()] * 700)
+    client, change = client_of(memory), admin_jobs.change
+
+    def fail(*args, **options):
+        monkeypatch.setattr(admin_jobs, "change", change)
+        raise StoreUnavailable("the connection was lost")
+
+    monkeypatch.setattr(bulk, "STEP_SECONDS", 60)
+    monkeypatch.setattr(admin_jobs, "change", lambda *a, **k: (change(*a, **k), setattr(admin_jobs, "change", fail))[0])
+    outage = submit(client, client.get("/jobs/change?action=cancel&scope=all"))
+    assert (outage.status_code, "Cancelled 500 jobs before this error" in text(outage)) == (503, True)
+    assert "Cancelled 700 jobs." in text(post(client, "/jobs/change", form_of(outage)))
+
+
+def test_a_retry_names_the_cause_of_each_job_that_it_left(memory):
+    task, client = memory.task(name="sync")(lambda: None), client_of(memory)
+    blocked, gone = task.using(key="one").enqueue(), task.enqueue()
+    blocked.cancel(), gone.cancel()
+    page = client.get("/jobs/change", query_string={"action": "retry", "id": [blocked.id, gone.id]})
+    task.using(key="one").enqueue()
+    gone.delete()
+    causes = "1 job not retried: an unfinished job has the same unique key. 1 job had changed state or no longer existed."
+    assert f"Retried 0 of 2 jobs. {causes}" in text(submit(client, page))
