@@ -211,7 +211,7 @@ def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Pa
     position = page.evaluate("scrollY")
     greet.enqueue_many([("newer",)] * 50)
     refreshed(page)
-    expect(page.locator("#stale")).to_have_text("Paused while jobs are selected.")
+    expect(page.locator("#stale")).to_contain_text("Paused while jobs are selected.")
     expect(box).to_be_checked()
     expect(page.get_by_label("Search jobs")).to_have_value("half a wo")
     assert page.evaluate("scrollY") == position > 0

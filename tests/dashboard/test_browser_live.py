@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
-from playwright.sync_api import Page, expect
+from playwright.sync_api import Page, Route, expect
 
 from dashboard.shop import Shop, client_of, post
-from dashboard.test_browser import SCREENS, click, refreshed, served
+from dashboard.test_browser import PAGES, SCREENS, click, refreshed, served
 from rota import Every, Limit, Rota
 from rota.dashboard import Access
 from support import redis_servers
@@ -31,7 +32,7 @@ def test_selected_text_pauses_updates_but_hides_no_outage(page: Page) -> None:
         server.kill()
         expect(page.locator("#live")).to_have_text("Not updating")
         server.start()
-        expect(page.locator("#stale")).to_have_text("Paused while text is selected.")
+        expect(page.locator("#stale")).to_contain_text("Paused while text is selected.")
         click(page, "Paused")
         expect(page.locator("#live")).to_have_text("Live")
 
@@ -42,6 +43,54 @@ def test_a_request_without_a_reply_is_not_live(page: Page, url: str) -> None:
     page.goto(f"{url}/queues")
     page.clock.run_for(11_000)
     expect(page.locator("#live")).to_have_text("Not updating")
+
+
+def test_figures_show_their_age_during_the_wait_after_a_slow_reply(page: Page, url: str) -> None:
+    held: list[Route] = []
+    page.clock.install(time=0)
+    page.clock.pause_at(3_600)
+    page.goto(f"{url}/queues")
+    page.route(f"{url}/queues", lambda route: held.append(route))
+    page.clock.run_for(7_000)
+    while not held:  # Playwright calls the handler only during one of its own calls
+        page.title()
+    expect(page.locator("#live")).to_have_text("7 s old")
+    held[0].continue_()
+    expect(page.locator("#live")).to_have_text("Live")
+    page.clock.run_for(43_000)
+    expect(page.locator("#live.off")).to_have_text("43 s old")
+    assert len(held) == 1
+
+
+def test_a_long_refresh_interval_shows_the_age_but_is_no_delay(page: Page, memory: Rota) -> None:
+    page.clock.install(time=0)
+    page.clock.pause_at(3_600)
+    with served(memory, refresh=3_600) as url:
+        page.goto(url)
+        page.clock.fast_forward(600_000)
+        expect(page.locator("#live:not(.off)")).to_have_text("10 min old")
+        click(page, "10 min old")
+        expect(page.locator("#stale")).to_have_text("The figures are 10 min old.")
+
+
+def test_a_page_that_opens_during_an_outage_is_not_live(page: Page, tmp_path: Path) -> None:
+    # No server has its socket there.
+    with Rota(f"postgresql:///jobs?host={tmp_path}") as app, served(app, refresh=3_600) as url:
+        page.goto(url)
+        expect(page.locator("#live")).to_have_text("Not updating")
+
+
+def test_no_control_changes_with_the_time_alone(page: Page, shop: Shop) -> None:
+    """The focus on such a control would pause updates."""
+    changed = """async () => {
+        const fresh = new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");
+        return all(CONTROLS).map(purpose).filter((each) => !findControl(each, fresh));
+    }"""
+    job = shop.app.tasks["greet"].enqueue("Ada")
+    with served(shop.app, refresh=3_600) as url:
+        for path in (*PAGES, f"/jobs/{job.id}"):
+            page.goto(url + path)
+            assert page.evaluate(changed) == []
 
 
 def test_a_dialog_stays_open_when_its_row_changes(page: Page, shop: Shop, url: str) -> None:

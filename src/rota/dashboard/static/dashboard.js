@@ -56,12 +56,13 @@ document.addEventListener("change", ({ target }) => {
 
 const CONTROLS = "#page :is(a[href], button, input[type=checkbox])";
 
-// Identifies what a link, a button or a checkbox does.
+// Identifies what a link, a button or a checkbox does. `listed` and `failed_since` are left out, because they follow the clock.
 function purpose(control) {
   const form = control.matches("button:not([popovertarget])") ? control.form : null;
-  const parts = form ? [control, form, ...all("input[type=hidden]", form)] : [control];
+  const parts = form ? [control, form, ...all("input[type=hidden]:not([name=listed])", form)] : [control];
   const names = ["href", "popovertarget", "action", "formaction", "name", "value"];
-  return JSON.stringify([control.closest("[id]").id, ...parts.map((part) => names.map((name) => part.getAttribute(name)))]);
+  const values = parts.map((part) => names.map((name) => part.getAttribute(name)?.replace(/failed_since=[^&]*/, "")));
+  return JSON.stringify([control.closest("[id]").id, ...values]);
 }
 
 const findControl = (wanted, root) => all(CONTROLS, root).find((control) => purpose(control) === wanted);
@@ -70,6 +71,7 @@ function update(fresh) {
   const focused = document.querySelector(`${CONTROLS}:focus`);
   const wanted = focused && purpose(focused);
   document.title = fresh.title;
+  updatedAt = Date.now();
   localizeTimes(fresh);
   Idiomorph.morph(byId("page"), fresh.getElementById("page"), {
     callbacks: {
@@ -137,18 +139,31 @@ document.addEventListener("click", ({ target }) => {
 });
 
 const REPLY_TIMEOUT = 10000;
+const FRESH_SECONDS = 5;
 let live = preferences.get("live") !== "off";
-let problem = ""; // why the last refresh failed
+let problem = byId("live")?.dataset.problem ?? ""; // why the last request failed
+let updatedAt = problem ? null : Date.now(); // when the figures arrived, or null on a page without any
 let pausedWhile = ""; // why the last refresh was not applied
 let timer = null; // null while a refresh is under way
+let announced = ""; // the last message about updates
+// The age changes every second, which a screen reader would announce.
+const ageNote = Object.assign(document.createElement("span"), { ariaHidden: "true" });
 
 function showStatus() {
+  if (!byId("live")) return;
+  const seconds = updatedAt === null ? 0 : Math.floor((Date.now() - updatedAt) / 1000);
+  const [unit, size] = seconds < 120 ? ["s", 1] : seconds < 7200 ? ["min", 60] : ["h", 3600];
+  const age = seconds > FRESH_SECONDS ? `${Math.floor(seconds / size)} ${unit} old` : "";
+  const isLate = seconds > Number(document.body.dataset.refresh) + FRESH_SECONDS;
+  const stopped = live && problem ? "Not updating" : !live || pausedWhile ? "Paused" : "";
+  byId("live-label").textContent = stopped || age || "Live";
+  byId("live").classList.toggle("off", stopped ? stopped === "Paused" : isLate);
+  byId("live").classList.toggle("stale", stopped === "Not updating");
   const message = !live ? "" : problem ? `Not updating: ${problem}.` : pausedWhile ? `Paused while ${pausedWhile}.` : "";
-  const label = live && problem ? "Not updating" : !live || pausedWhile ? "Paused" : "Live";
-  byId("live-label").textContent = label;
-  byId("live").classList.toggle("off", label === "Paused");
-  byId("live").classList.toggle("stale", label === "Not updating");
-  if (byId("stale").textContent !== message) byId("stale").textContent = message;
+  if (message !== announced) byId("stale").textContent = announced = message;
+  ageNote.textContent = ` The figures are ${age}.`;
+  if (!stopped || !age) ageNote.remove();
+  else if (!ageNote.isConnected) byId("stale").append(ageNote);
 }
 
 // Returns what the user is doing that this update would disturb, or "".
@@ -209,7 +224,7 @@ async function refresh() {
 }
 
 byId("live")?.addEventListener("click", () => {
-  live = byId("live").classList.contains("off");
+  live = byId("live-label").textContent === "Paused";
   preferences.set("live", live ? "on" : "off");
   showStatus();
   if (live) getSelection().removeAllRanges();
@@ -254,6 +269,7 @@ for (const tab of all(".tabs [aria-current]")) tab.parentElement.scrollLeft = ta
 addEventListener("pageshow", showSelection);
 if (byId("live")) {
   showStatus();
+  setInterval(showStatus, 1000);
   timer = setTimeout(refresh, document.body.dataset.refresh * 1000);
 }
 if (byId("stop")) continueSearching();
