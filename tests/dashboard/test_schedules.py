@@ -54,6 +54,7 @@ def test_a_schedule_is_previewed_added_paused_resumed_and_deleted(app, caplog):
         ({"args": '{"user": "x"}'}, "expected `int`"),
         ({"task": "digets"}, "did you mean digest"),
         ({"priority": "high"}, "whole number"),
+        ({"until": "2029-12-31"}, "2029-12-31 23:59:59 Asia/Tokyo is in the past"),
         ({"name": ""}, "1 to 200"),
     ],
 )
@@ -171,7 +172,7 @@ def test_an_unknown_field_is_refused_only_in_a_typed_argument(app: Rota) -> None
 
 @pytest.mark.parametrize(
     ("when", "shown"),
-    [("0 9 * * *", "09:00:00 Asia/Tokyo"), ("@every 1d", "09:00:00 Asia/Tokyo"), ("@every 90min", "00:00:00 UTC")],
+    [("0 9 * * *", "09:00:00"), ("@every 1d", "09:00:00"), ("@every 90min", "00:00:00")],
 )
 def test_a_start_and_an_end_are_in_the_zone_of_the_form(app: Rota, when: str, shown: str) -> None:
     client = client_of(app)
@@ -180,6 +181,44 @@ def test_a_start_and_an_end_are_in_the_zone_of_the_form(app: Rota, when: str, sh
     assert (form["start"], form["until"]) == (f"2030-01-31 {shown}", f"2030-03-01 {shown}")
     assert "already had these values" in text(post(client, "/schedules/edit", form))
     assert app.schedules()[0].cron.endswith("from 2030-01-31T00:00:00+00:00 until 2030-03-01T00:00:00+00:00")
+
+
+def edited(app: Rota, **fields: str) -> str:
+    client = client_of(app)
+    return text(post(client, "/schedules/edit", form_of(client.get("/schedules/edit", query_string=KEY)) | fields))
+
+
+def test_another_zone_moves_the_start_and_the_end(app: Rota) -> None:
+    post(client_of(app), "/schedules/edit", NEW | {"start": "2030-01-31 09:00", "until": "2030-03-01 09:00"})
+    edited(app, zone="Europe/Berlin")
+    assert app.schedules()[0].cron.endswith("from 2030-01-31T08:00:00+00:00 until 2030-03-01T08:00:00+00:00")
+
+
+@pytest.mark.parametrize(
+    ("until", "end"),
+    [
+        ("2030-01-01", "2030-01-01T14:59:59"),
+        ("2030-04-06 America/Santiago", "2030-04-07T03:59:59"),  # the last hour of this day is repeated
+        ("2030-01-31T00", "2030-01-30T15:00:00"),
+    ],
+)
+def test_an_end_that_is_a_date_includes_that_day(app: Rota, until: str, end: str) -> None:
+    post(client_of(app), "/schedules/edit", NEW | {"until": until})
+    assert app.schedules()[0].cron.endswith(f"until {end}+00:00")
+
+
+def test_an_ended_schedule_can_be_edited_but_gets_no_other_past_end(app: Rota) -> None:
+    app.tasks["digest"].save_schedule(Cron("@daily", name=NAME, until="2029-06-01T00:00Z"), 7)
+    assert "Edited schedule" in edited(app, queue="slow")
+    assert "Edited schedule" in edited(app, zone="Asia/Tokyo")
+    assert "is in the past" in edited(app, until="2029-07-01")
+
+
+def test_a_paused_schedule_is_previewed_and_stays_paused(app: Rota) -> None:
+    post(client_of(app), "/schedules/edit", NEW)
+    app.pause_schedule("digest", NAME)
+    assert "if it is resumed now Wed 2030-01-02 07:00:00+09:00" in edited(app, when="0 7 * * *", preview="1")
+    assert app.schedules()[0].status == "paused"
 
 
 def test_a_start_in_a_repeated_hour_needs_and_keeps_its_offset(app: Rota) -> None:

@@ -6,6 +6,7 @@ import json
 from collections.abc import Iterable, Mapping
 
 import msgspec
+from msgspec.structs import replace
 from werkzeug.wrappers import Response
 
 from rota._utils.clock import SECOND, Micros
@@ -24,6 +25,7 @@ from rota.errors import ArgumentsError, ConfigError
 from rota.model import StoredSchedule
 from rota.rules.schedules.bounds import split_bounds
 from rota.rules.schedules.changes import ScheduleForm
+from rota.rules.schedules.runs import resumed
 from rota.rules.schedules.text import local_time, timing_warning
 from rota.rules.times import time_text, timestamp_of
 from rota.tasks.redaction.placeholders import check_arguments
@@ -94,7 +96,8 @@ def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
 
 
 def _in_own_zone(time: str | None, zone: str) -> str:
-    return "" if time is None else time_text(timestamp_of(time, "time"), zone)
+    """The text does not name the zone, so that it follows the form's field for the zone."""
+    return "" if time is None else time_text(timestamp_of(time, "time"), zone).removesuffix(f" {zone}")
 
 
 def current(page: Page) -> list[Subject]:
@@ -116,7 +119,7 @@ def _subject(page: Page, schedule: Schedule, pause: AuditRecord | None = None) -
         text += f", with the arguments {arguments}, in queue {job.queue!r} with priority {job.priority}"
     if pause is not None:
         text += f". It was paused by {pause.user} at {utc(pause.at)}"
-    return Subject(page.schedule_state(schedule, pause and pause.at), f"{text}.")
+    return Subject(page.schedule_state(schedule, None if pause is None else pause.at), f"{text}.")
 
 
 def save(page: Page) -> Response:
@@ -134,13 +137,19 @@ def save(page: Page) -> Response:
             check_arguments(page.site.redactor, task, entered.args)
         change = ScheduleEdit.from_form(page.app._client, task, name, entered, new=new, check=check)
         if "preview" in values and (stored := change.preview().stored) is not None:
-            return _render_form(page, values, preview=listed_stored(stored, page.now))
+            return _render_form(page, values, preview=_preview(stored, page.now))
         is_changed = change.apply()
     except (ConfigError, ArgumentsError) as error:
         return refused_form(page, str(error), 400)
     if not is_changed:
         return _unchanged(page, task, name, "already had these values")
     return _done(page, "add" if new else "edit", "added" if new else "edited", task, name)
+
+
+def _preview(stored: StoredSchedule, now: Micros) -> Schedule:
+    """A paused schedule keeps its status, and has the runs that it would have if it were resumed now."""
+    active = listed_stored(replace(stored, state=resumed(stored.state, stored.catch_up, now)), now)
+    return replace(active, status="paused") if stored.state.paused and active.upcoming else active
 
 
 def refused_form(page: Page, problem: str | None = None, status: int = 400) -> Response:

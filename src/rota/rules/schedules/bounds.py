@@ -7,19 +7,22 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator
-from datetime import datetime
+from datetime import datetime, tzinfo
 from itertools import takewhile
 
 from msgspec import Struct
 
 from rota._utils.clock import LONGEST, Micros, to_datetime
+from rota._utils.text import trim
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.rules.times import timestamp_of
+from rota.rules.times import time_of, timestamp_of
 
 Time = datetime | str | None
 
 _BOUNDED = re.compile(r"(.*?)(?:\sfrom\s(.+?))?(?:\suntil\s(.+?))?", re.IGNORECASE | re.DOTALL)
+_DATE = re.compile(r"(\d{4}-?\d\d-?\d\d)(?!T\d)\s*(\[?[a-z]\S*)?", re.IGNORECASE)
+"""A date without a time of day, and perhaps a zone."""
 _LATEST_START = 2**53 - LONGEST
 """Every store holds the runs of a century after this time exactly."""
 
@@ -48,6 +51,19 @@ def bounds_of(start: Time, until: Time) -> Bounds:
     if first is not None and last is not None and last < first:
         raise ConfigError(f"until={brief(until)} is before start={brief(start)}, so the schedule would never run")
     return Bounds(first, last)
+
+
+def end_of(text: str, default_zone: tzinfo | None) -> datetime:
+    """Read an `until` that an operator entered. A date includes that day. Raises `ConfigError`.
+
+    >>> print(end_of("2030-01-31 Asia/Tokyo", None))
+    2030-01-31 23:59:59+09:00
+    """
+    if (found := _DATE.fullmatch(trim(text))) is None:
+        return time_of(text, "until", default_zone)
+    # Some zones skip or repeat the hour around midnight, but none does that at noon.
+    noon = time_of(f"{found[1]} 12:00 {found[2] or ''}".rstrip(), "until", default_zone)
+    return noon.replace(hour=23, minute=59, second=59, fold=1)
 
 
 def split_bounds(expression: str) -> tuple[str, str | None, str | None]:

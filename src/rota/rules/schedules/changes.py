@@ -12,9 +12,9 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.codec.values import brief
 from rota.errors import ConfigError
-from rota.model import NewJob, ScheduleRecords, StoredSchedule
+from rota.model import NewJob, ScheduleRecords, ScheduleRow, StoredSchedule
 from rota.rules.options import check_attempts, check_name, check_priority
-from rota.rules.schedules.bounds import split_bounds
+from rota.rules.schedules.bounds import end_of, split_bounds
 from rota.rules.schedules.cron import Cron
 from rota.rules.schedules.intervals import DAY, Every, interval_and_zone
 from rota.rules.schedules.options import inherited, inheriting
@@ -28,7 +28,7 @@ from rota.rules.schedules.runs import (
     resumed,
     retimed,
 )
-from rota.rules.times import load_zone, time_of, zone_name
+from rota.rules.times import in_zone, load_zone, time_of, time_text, timestamp_of, zone_name
 
 
 class ScheduleForm(Struct, frozen=True, kw_only=True):
@@ -41,6 +41,7 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
     start: str | None = None
     """An empty string removes it, as it does `until`."""
     until: str | None = None
+    """A date includes that day."""
     catch_up: float | timedelta | str | None = None
     args: str | None = None
     """The encoded arguments."""
@@ -70,7 +71,9 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
             elif self.zone is None and not (start and Every(every[0]).interval % DAY == 0):
                 zone = "UTC"
         local = load_zone(zone) if self.zone is not None or (names_zone and self.when is not None) else None
-        bounds = {option: time_of(text, option, local) for option, text in (("start", start), ("until", until)) if text}
+        bounds = {"start": time_of(start, "start", local)} if start else {}
+        if until:
+            bounds["until"] = end_of(until, local)
         options: dict[str, Any] = {"name": name, "catch_up": catch_up} | {option: str(at) for option, at in bounds.items()}
         if every is None:
             return Cron(when, zone=zone, **options)
@@ -121,9 +124,10 @@ def save(
 def add(
     timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros, *, inherit: Container[str] = ()
 ) -> ScheduleRecords:
-    """Like `save`, but never replace a schedule."""
+    """Like `save`, but never replace a schedule, and refuse one whose end has passed."""
     if found.stored is not None:
         raise ConfigError(f"task {job.task} already has a schedule named {brief(timing.name)}: edit it, or use another name")
+    _check_end(timing, None, now)
     return save(timing, job, declared, found, now, inherit=inherit)
 
 
@@ -134,7 +138,9 @@ def edit(
     _check_not_declared("edited", task, name, declared, found, now)
     if (old := found.stored) is None:
         raise ConfigError(f"task {task} has no stored schedule named {brief(name)}: list the schedules with `rota schedules`")
-    return save(form.timing(name, old), form.job(old.job), declared, found, now, inherit=form.inherited(inherited(old)))
+    timing = form.timing(name, old)
+    _check_end(timing, old.state, now)
+    return save(timing, form.job(old.job), declared, found, now, inherit=form.inherited(inherited(old)))
 
 
 def delete(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
@@ -169,6 +175,19 @@ def resume(task: str, name: str, declared: Timing | None, found: ScheduleRecords
         row and resumed(row, 0 if declared is None else declared.catch_up, now),
         stored and replace(stored, state=resumed(stored.state, stored.catch_up, now), lost_tenant=False),
     )
+
+
+def _check_end(timing: Timing, old: ScheduleRow | None, now: Micros) -> None:
+    """Refuse an end in the past, unless the schedule already has it, or has ended at that time of day in another zone."""
+    until = split_bounds(timing.expression)[2]
+    if until is None or (end := timestamp_of(until, "until")) >= now:
+        return
+    if old is not None and (old_until := split_bounds(old.cron)[2]) is not None:
+        old_end = timestamp_of(old_until, "until")
+        reads_alike = in_zone(end, timing.zone).replace(tzinfo=None) == in_zone(old_end, old.zone).replace(tzinfo=None)
+        if end == old_end or (reads_alike and old_end < now):
+            return
+    raise ConfigError(f"the end {time_text(end, timing.zone)} is in the past: enter a later one, or pause the schedule")
 
 
 def _check_exists(task: str, name: str, declared: Timing | None, found: ScheduleRecords) -> None:
