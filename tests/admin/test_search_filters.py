@@ -58,6 +58,7 @@ FILTERS = {
     "error_type": Names(dashboard="error_type"),
     "stranded": Names(dashboard="state"),
     "text": Names(),
+    "due": Names(dashboard="state"),
     "workflow": Names(),
     "owner": Names(),
 }
@@ -124,6 +125,7 @@ class Shop:
             "error": ("declined", [failed]),
             "error_type": ("TimeoutError", [retrying]),
             "stranded": (True, [stranded]),
+            "due": (True, [mail, owned]),
             "text": ("Bob", [cancelled]),
             "workflow": (True, [stranded, approval, payment]),
             "owner": ("ada", [owned]),
@@ -201,7 +203,7 @@ def test_the_command_line_applies_the_filter(shop: Shop, field: str) -> None:
 def test_the_dashboard_applies_the_filter(shop: Shop, field: str) -> None:
     value, expected = shop.example(field)
     if value is True:  # the dashboard offers a flag as a state
-        value = field.replace("_", "-")
+        value = "waiting" if field == "due" else field.replace("_", "-")
     page = shop.dashboard.get("/jobs", query_string={FILTERS[field].dashboard: str(value)})
     assert set(listed(page)) == expected
 

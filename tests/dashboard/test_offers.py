@@ -42,6 +42,26 @@ def test_a_celery_task_that_cannot_run_again_offers_no_retry(memory: Rota, why: 
     assert "Retried 1 of 2 jobs" in text(submit(client, matching))
 
 
+def test_a_group_or_a_problem_offers_no_retry_if_every_job_is_refused(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+    @memory.task(name="add", retry=False)
+    def add(id: str, secret_envelope: str) -> None:
+        raise ValueError("no sum")
+
+    older, newer = (memory.send("add", id=id, secret_envelope="{}") for id in ("one", "other"))
+    memory.drain()
+    client = client_of(memory)
+
+    def offers(**headers: str) -> list[int]:
+        return [client.get(path, headers=headers).text.count("action=retry") for path in ("/failures", "/?task=add")]
+
+    celery_jobs.refuse_retries(memory.store, newer.id, "its chord has counted it")
+    assert offers() == [2, 2]
+    celery_jobs.refuse_retries(memory.store, older.id, "its chord has counted it")
+    assert offers() == [0, 0]
+    monkeypatch.setattr(celery_jobs, "stored_refusals", None)  # a live update reads no refusals
+    assert offers(**{"Rota-Refresh": "1"}) == [0, 0]
+
+
 def test_an_item_does_not_show_the_error_of_a_shared_call_as_its_own(memory: Rota) -> None:
     @memory.batch(size=2, wait=0.01, retry=3_600)
     def index(numbers: list[int]) -> None:

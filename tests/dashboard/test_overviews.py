@@ -6,10 +6,11 @@ from collections.abc import Iterator
 
 import pytest
 
-from dashboard.shop import client_of, text
+from dashboard.shop import client_of, follow, form_of, listed, post, submit, text
 from rota import Limit, Rota
+from rota.admin import search
 from rota.testing import Clock
-from support.app_helpers import admitted, joined
+from support.app_helpers import admitted, joined, states
 
 
 @pytest.fixture
@@ -58,3 +59,31 @@ def test_a_confirmation_names_its_store_and_the_switcher_keeps_the_filters(memor
     assert "In the store orders" in text(client.get("/stores/orders/jobs/change?action=delete&scope=all"))
     listing = client.get(f"/stores/orders/jobs?q=4711&state=failed&before={job.id}")
     assert 'stores/events/jobs?q=4711&amp;state=failed"' in listing.text
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize("max_scanned", [100, 2], ids=["few overdue", "many overdue"])
+def test_overdue_jobs_are_waiting_in_the_tile_the_list_and_its_change(
+    store_url: str, clock: Clock, monkeypatch: pytest.MonkeyPatch, max_scanned: int
+) -> None:
+    with Rota(store_url, clock=clock) as app:
+        jobs = [app.named("tick").using(delay=delay).enqueue() for delay in (3_600, 120, 10, 0, 10)]
+        clock.forward(60)
+        client = client_of(app)
+        assert "Waiting 3 2 overdue" in text(client.get("/"))
+        page = client.get("/jobs?state=waiting")
+        assert (listed(page), "Waiting 3" in text(page)) == ([job.id for job in jobs[:1:-1]], True)
+        confirmation = follow(client, page, "Cancel all")
+        assert "Cancel 3 jobs?" in text(confirmation)
+        monkeypatch.setattr(search, "MAX_SCANNED", max_scanned)
+        assert "Cancelled 3 jobs." in text(submit(client, confirmation))
+        assert states(*jobs) == ["scheduled"] * 2 + ["cancelled"] * 3
+
+
+def test_a_queue_is_paused_and_resumed_on_its_own_page(timed: Rota) -> None:
+    client = client_of(timed)
+    page = post(client, "/queues/pause", form_of(client.get("/?queue=mail")) | {"seconds": "5400"})
+    assert "This queue was paused just now by ada, and resumes in 1 h 30 min." in text(page)
+    assert "queues/resume" not in client_of(timed, "viewer").get("/?queue=mail").text
+    page = post(client, "/queues/resume", form_of(page))
+    assert (page.request.args["queue"], timed.store.pauses()) == ("mail", [])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from urllib.parse import urljoin
 
@@ -83,3 +84,28 @@ def test_a_search_in_all_stores_lists_the_matches_of_each(apps: dict[str, Rota],
     client = client_of(apps)
     response = follow(client, client.get("/jobs?q=%2348214"), "48214")
     assert (len(listed(response)), text(response).count("1 job.")) == (2, 2)
+
+
+def test_a_search_in_all_stores_shows_arguments_and_errors_without_secrets(apps: dict[str, Rota]) -> None:
+    @apps["events"].task(name="login", retry=False)
+    def login(user: str, pin: str) -> None:
+        raise ValueError(f"{pin} is wrong")
+
+    login.enqueue("ada", "hunter2-hunter2")
+    apps["events"].drain()
+    response = client_of(apps, redact=["pin"]).get("/jobs?q=ada")
+    assert 'user="ada", pin="[redacted]" [redacted] is wrong' in text(response)
+    assert "hunter2" not in response.text
+
+
+@pytest.mark.all_stores
+def test_a_failed_celery_chain_is_found_by_the_id_of_its_result(app: Rota) -> None:
+    @app.task(name="divide", retry=False)
+    def divide(id: str, args: list[int], secret_envelope: str) -> float:
+        return 1 / args[0]
+
+    embed = {"chain": [{"task": "save", "kwargs": {"token": "hunter2"}, "options": {"task_id": CELERY_ID}}], "chord": None}
+    envelope = json.dumps({"embed": json.dumps(embed)})
+    _, failed = (app.send("divide", id=f"step-{by}", args=[by], secret_envelope=envelope) for by in (1, 0))
+    app.drain()
+    assert [listed(client_of(app).get(f"/jobs?q={query}")) for query in (CELERY_ID, "hunter2")] == [[failed.id], []]

@@ -122,7 +122,7 @@ def as_counted(
     by_outcome = search.by_failure or search.by_signal or search.error or search.error_type is not None
     # A job that has moved between the unfinished states was counted in one of them, so a cancel still empties its queue.
     takes_all = transition is Transition.CANCEL and states.issuperset(UNFINISHED) and not by_outcome
-    due_states = set() if State.SCHEDULED in states else {State.QUEUED, State.HELD}
+    due_states = set() if State.SCHEDULED in states and not search.due else set(WAITING)
     rest = iter(rows)
     while page := list(islice(rest, jobs.BATCH_SIZE)):
         ran = set() if takes_all else ran_since(store, counted_at, page)

@@ -8,7 +8,7 @@ from __future__ import annotations
 import hashlib
 import logging
 import threading
-from collections.abc import Callable, Collection, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator
 from contextlib import contextmanager, suppress
 from functools import cached_property, partial
 from typing import Any
@@ -255,21 +255,10 @@ def revoke(request: Any, *, terminated: bool = False, expired: bool = False) -> 
     backend, context = request.task.backend, request._context
     error = TaskRevokedError("terminated" if terminated else "expired" if expired else "revoked")
     if request.store_errors:
-        for id in _task_ids(context.chain or ()):
+        for id in celery_jobs.task_ids(context.chain or ()):
             backend.store_result(id, error, states.REVOKED)
     options = {"store_result": request.store_errors, "call_errbacks": False, "state": states.REVOKED}
     backend.mark_as_failure(request.id, error, request=context, **options)
     how = {"terminated": terminated, "signum": 9 if terminated else None, "expired": expired}
     events.revoked(request, **how)
     signals.task_revoked.send(sender=request.task, request=context, **how)
-
-
-def _task_ids(canvas: Any) -> Iterator[str]:
-    """Yield the ids of the tasks in a serialized signature, or in a list of them."""
-    if not isinstance(canvas, Mapping):
-        for each in canvas or ():
-            yield from _task_ids(each)
-    elif canvas.get("subtask_type"):
-        yield from _task_ids([canvas["kwargs"].get(part) for part in ("tasks", "header", "body")])
-    elif id := canvas.get("options", {}).get("task_id"):
-        yield id

@@ -46,7 +46,7 @@ FILTERS = {
 
 AWAITING_SIGNAL = "awaiting-signal"
 STATES: dict[str, tuple[State, ...]] = {state.value: (state,) for state in State} | {
-    "waiting": (State.QUEUED, State.HELD),
+    "waiting": WAITING,
     "retrying": WAITING,
     "failing": (*WAITING, State.FAILED),
     "stranded": (State.CANCELLED,),
@@ -89,6 +89,7 @@ def search_of(filters: Mapping[str, str]) -> Search:
         error_group=filters.get("error_group"),
         query=filters.get("q"),
         failing=state in ("retrying", "failing"),
+        due=state == "waiting",
         stranded=state == "stranded",
         awaiting_signal=state == AWAITING_SIGNAL,
         signal=ShownSignal(filters["signal"]) if "signal" in filters else None,

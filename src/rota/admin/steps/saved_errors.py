@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 import msgspec
 
 from rota.model import Failure, JobRow, Link, State
@@ -31,10 +33,9 @@ def stuck_step(store: Store, job: JobRow) -> str | None:
     return None
 
 
-def uncaught_step(store: Store, job: JobRow) -> str | None:
-    """Return the step whose uncaught error has ended the job's last attempt."""
-    store = previews(store)
-    marks = [link for link in store.steps(job.id) if split_name(link.name) == ("", SEEN)][-_MAX_ERRORS:]
+def uncaught_step(store: Store, job: JobRow, steps: Iterable[Link]) -> str | None:
+    """Return the step whose uncaught error has ended the job's last attempt. `steps` has the job's links from `store`."""
+    marks = [link for link in steps if split_name(link.name) == ("", SEEN)][-_MAX_ERRORS:]
     failures = (read_mark(whole_result(store, link) or "{}").failed for link in marks)
     return next((failed[1] for failed in failures if failed is not None and failed[0] == job.claim), None)
 

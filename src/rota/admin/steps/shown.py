@@ -67,6 +67,7 @@ class ShownSteps:
             expected={self.name(name): kind for name, kind in marks.expected.items()},
             rejected={self.name(name) for name in marks.rejected},
             warnings=[self.secrets.text(each) for each in marks.warnings],
+            failed=marks.failed and self.name(marks.failed),
         )
 
     def wait(self, wait: Wait) -> Wait:

@@ -10,6 +10,7 @@ from werkzeug.wrappers import Response
 from rota._utils.commands import with_program
 from rota.admin import Problem
 from rota.admin.arguments import can_enqueue
+from rota.admin.counts import DUE_STATES
 from rota.admin.health import check
 from rota.admin.health.problems.kinds import HANGS, Severity, most_severe_first
 from rota.admin.messages.signal_waits import Waits, read_waits
@@ -18,6 +19,7 @@ from rota.admin.search import Search
 from rota.dashboard.charts import PERIODS, history_charts, period_of
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page
+from rota.dashboard.views.failures import refused_samples
 from rota.dashboard.views.queues import QueueRow, queue_rows, task_backlogs
 from rota.model import State
 from rota.rules.queues.pauses import is_queue_paused
@@ -45,12 +47,14 @@ def show(page: Page) -> Response:
     series = app.history(PERIODS[period], queue=queue, task=task) if page.has_history else None
     queues = [] if task else [row for row in queue_rows(page) if queue in (None, row.name)]
     backlogs = task_backlogs(page, queue) if queue and not task else []
+    groups = page.failures(Search((), queue, task)).groups[:_MAX_GROUPS] if queue or task else []
     return page.render(
         "overview.html",
         period=period,
         scope={"queue": queue, "task": task},
         problems={severity: _first_of_each_kind(alike) for severity, alike in by_severity.items() if alike},
         pauses=pauses_of(page, queues, task),
+        queue_pause=queues[0].pause if queue and queues else None,
         hangs=HANGS,
         signals=(read_waits(page.store) if any(count.state == "scheduled" for count in page.counts) else Waits()).summary(),
         backlogs=backlogs[:_MAX_TASKS],
@@ -59,7 +63,9 @@ def show(page: Page) -> Response:
         all_problems={severity: len(alike) for severity, alike in by_severity.items()},
         states=page.totals(queue, task),
         paused=_paused_jobs(page, queue, task),
-        groups=page.failures(Search((), queue, task)).groups[:_MAX_GROUPS] if queue or task else [],
+        groups=groups,
+        refused_groups=refused_samples(page, groups),
+        refused_problems=refused_samples(page, problems=problems),
         activity=None if series is None else series.total,
         charts=[] if series is None else history_charts(series, page.now, of_task=task is not None),
         queues=sorted(queues, key=lambda row: -row.waiting)[:_MAX_QUEUES],
@@ -89,13 +95,14 @@ def pauses_of(page: Page, queues: list[QueueRow], task: str | None = None) -> st
 
 
 def _paused_jobs(page: Page, queue: str | None, task: str | None) -> Counter[State]:
-    """Return the number of jobs whose queue, task or limit is paused, by state."""
+    """Return the number of due jobs whose queue, task or limit is paused, by state."""
     queues = {pause.queue for pause in active_pauses(page.store.pauses(), page.now)}
     paused: Counter[State] = Counter()
     for count in page.counts:
         if queue in (None, count.queue) and task in (None, count.task):
             are_all_paused = is_queue_paused(count.queue, queues) or count.task in page.paused_tasks
-            paused[count.state] += count.jobs if are_all_paused else count.paused
+            due = count.jobs if count.state in DUE_STATES else count.overdue
+            paused[count.state] += due if are_all_paused else count.paused
     return paused
 
 

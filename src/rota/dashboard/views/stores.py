@@ -13,6 +13,7 @@ from rota._utils.clock import Micros, monotonic
 from rota.admin import Problem, Search, SearchPage, search_jobs
 from rota.admin.several_stores import read_each
 from rota.app import Rota
+from rota.dashboard.formats import call
 from rota.dashboard.page import BasePage, Page, Site, StoresPage
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import searched_id
@@ -21,6 +22,7 @@ from rota.dashboard.views.queues import queue_rows
 from rota.errors import RotaError, StoreUnavailable
 from rota.rules.search import MAX_LENGTH, looser_queries, names_job, parse_query, typed_terms
 from rota.stores.previews import previews
+from rota.tasks.redaction.jobs import JobSecrets
 
 STORE_TIMEOUT = 3.0
 """Seconds after which a store counts as unavailable."""
@@ -40,6 +42,11 @@ class StoreRow:
     workers: int
     per_minute: float | None
     """The recent rate at which jobs finish; `None` without history."""
+
+
+class Matches(SearchPage, frozen=True):
+    shown: Mapping[str, tuple[str, str | None]] = {}
+    """Each job's arguments and error without their secrets, by id."""
 
 
 def index(page: StoresPage) -> Response:
@@ -109,22 +116,27 @@ def _row(page: Page) -> StoreRow:
     )
 
 
-def _matches(page: BasePage, sites: Mapping[str, Site], text: str) -> dict[str, SearchPage]:
+def _matches(page: BasePage, sites: Mapping[str, Site], text: str) -> dict[str, Matches]:
     """Search each available store for a limited time, and note on the page those that could not be asked."""
     search, deadline = Search(query=text), monotonic() + STORE_TIMEOUT / 2
 
-    def read(name: str) -> SearchPage:
+    def read(name: str) -> Matches:
         site, found = sites[name], SearchPage([], 0, None)
         while True:
             store, limit = previews(site.app.store), _MATCHES - len(found.jobs)
             step = search_jobs(store, search, limit=limit, before=found.before, now=site.app.now(), redactor=site.redactor)
             found = SearchPage(found.jobs + step.jobs, found.scanned + step.scanned, step.before, step.truncated)
             if not found.truncated or monotonic() >= deadline:
-                return found
+                break
+        shown = {}
+        for job in found.jobs:  # finding the secrets may read the store, so it is done within the time limit
+            secrets = JobSecrets(site.redactor, job, site.app.store)
+            shown[job.id] = call(secrets.arguments()), secrets.text(job.reason)
+        return Matches(found.jobs, found.scanned, found.before, found.truncated, shown)
 
     results = read_each({name: site.app for name, site in sites.items()}, read, purpose="search", timeout=STORE_TIMEOUT)
     page.unsearched = [name for name, each in results.items() if isinstance(each, RotaError)]
-    return {name: each for name, each in results.items() if isinstance(each, SearchPage)}
+    return {name: each for name, each in results.items() if isinstance(each, Matches)}
 
 
 def _only_job(page: BasePage, found: Mapping[str, SearchPage]) -> str | None:
