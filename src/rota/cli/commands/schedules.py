@@ -125,7 +125,7 @@ def _fields(command: C) -> C:
         ),
         click.option("--every", metavar="DURATION", help="Run at this interval instead, such as 90min."),
         click.option("--start", metavar="TIMESTAMP", help="The earliest run, and the first of --every. Default: now."),
-        click.option("--until", metavar="TIMESTAMP", help="The latest run. Default: none."),
+        click.option("--until", metavar="TIMESTAMP", help="The latest run. A date includes that day. Default: none."),
         click.option("--catch-up", type=duration, help="How late a missed run may still be enqueued. Default: 1h."),
         click.option("--json-args", metavar="JSON", help="Positional arguments as one JSON list, instead of ARGS."),
         click.option("--kwargs", metavar="JSON", help="Keyword arguments as a JSON object."),

@@ -92,7 +92,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     jobs = list(count.sample)
     sampled = count.before is not None or len(jobs) < count.jobs
     # Jobs beyond the sample may be in any of the states that the search allows.
-    possible = [state for state in map(State, search.states) if sampled and not search.by_failure]
+    possible = [state for state in map(State, search.states) if sampled and not (search.by_failure or search.due)]
     effects = effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible)
     if sampled:
         errors, examined_all = _errors(page, search, jobs)

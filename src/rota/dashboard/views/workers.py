@@ -45,9 +45,7 @@ def index(page: Page) -> Response:
 def current(page: Page) -> list[Subject]:
     name = page.request.form["worker"]
     return [
-        Subject(
-            states.worker(each), f"Worker {each.name} {'is quiet' if each.will_be_quiet else 'claims jobs'}."
-        )
+        Subject(states.worker(each), f"Worker {each.name} {'is quiet' if each.will_be_quiet else 'claims jobs'}.")
         for each in page.live_workers
         if name in (EVERY, each.id) and each.takes_requests and not each.stopping
     ]
