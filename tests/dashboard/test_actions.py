@@ -183,10 +183,10 @@ def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) 
     client, form = client_of(shop.app), {"name": "api", "key": key, "size": "1/m"}
     assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"burst": "3"}))
     page = client.get("/limits").text
-    assert ('name="burst" value="3"' in page, size_state("1/m", 3) in page) == (True, True)
+    assert ('name="burst" value="3"' in page, size_state("1/m", 3, key or None) in page) == (True, True)
     assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"seen": size_state("1/m", None)}))
     assert "enter a whole number" in text(post(client, "/limits/override", form | {"burst": "many"}))
-    post(client, "/limits/override", form | {"burst": "", "seen": size_state("1/m", 3)})
+    post(client, "/limits/override", form | {"burst": "", "seen": size_state("1/m", 3, key or None)})
     assert "with a burst" not in text(client.get("/limits"))
 
 

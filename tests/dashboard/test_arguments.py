@@ -186,8 +186,8 @@ def test_a_stale_form_does_not_undo_another_edit(memory: Rota) -> None:
     edit(client, job, order="8")
     job.cancel()
     refused = post(client, "/jobs/arguments", form | {"arg-note": "late"})
-    assert (refused.status_code, "The job now has 8" in text(refused), job.refresh().status) == (409, True, "cancelled")
-    assert (form_of(refused)["arg-order"], form_of(refused)["arg-note"]) == ("7", "late")
+    assert (refused.status_code, job.refresh().status) == (409, "cancelled")
+    assert (form_of(refused)["arg-order"], form_of(refused)["arg-note"]) == ("8", "late")
     assert "Saved the arguments" in text(post(client, "/jobs/arguments", form_of(refused)))
 
 

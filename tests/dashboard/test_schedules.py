@@ -138,7 +138,7 @@ def test_a_form_is_stale_after_an_edit_but_not_after_a_run(app: Rota) -> None:
     refused = post(client, "/schedules/edit", form | {"priority": "5"})
     assert (refused.status_code, "in queue 'slow' with priority 0" in text(refused)) == (409, True)
     assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 0)]
-    post(client, "/schedules/edit", form_of(refused) | {"queue": "slow"})
+    post(client, "/schedules/edit", form_of(refused))
     assert [(each.job.queue, each.job.priority) for each in app.schedules()] == [("slow", 5)]
 
 

@@ -18,7 +18,7 @@ from rota.dashboard import actions
 from rota.dashboard.routes import ROUTES
 from rota.dashboard.views import bulk, queues
 from rota.errors import StoreUnavailable
-from rota.model import SeriesRow
+from rota.model import SeriesRange, SeriesRow
 from rota.stores.shared.series import FORM_LOCK
 from rota.testing.contract.helpers import worker_row
 
@@ -100,6 +100,7 @@ def test_of_two_forms_that_are_sent_at_once_one_is_refused(app, monkeypatch):
     with ThreadPoolExecutor() as pool:
         assert (send(""), second[0].result()) == (200, 409)
     assert [each.until for each in app.store.pauses()] == [None]
+    assert app.store.read_series([SeriesRange(FORM_LOCK)])[1] == []
 
 
 def test_the_lock_of_a_dashboard_that_died_is_taken_over(memory, monkeypatch):
@@ -115,6 +116,20 @@ def test_a_typed_key_needs_no_confirmation_unless_it_has_changed(memory):
     [form, *_] = [fields for path, fields in forms_of(client.get("/limits")) if path == "/limits/override"]
     assert post(client, "/limits/override", form | {"key": "acme", "size": "4"}).status_code == 200
     assert "is set to 4" in text(post(client, "/limits/override", form | {"key": "acme", "size": "5"}))
+
+
+def test_a_signal_does_not_approve_arguments_that_were_replaced(memory):
+    pay, client = memory.task(name="pay")(lambda amount: None).using(key="order", replace=True), client_of(memory)
+    form = form_of(client.get(f"/jobs/signal?id={pay.enqueue(100).id}&name=approval"))
+    pay.enqueue(900)
+    assert "amount=900" in text(post(client, "/jobs/signal", form | {"value": "true"})).partition("Nothing was changed")[2]
+
+
+def test_an_old_edit_does_not_replace_a_new_run_time(memory):
+    job, client = memory.task(name="greet")(lambda: None).using(delay="1h").enqueue(), client_of(memory)
+    page = client.get(f"/jobs/change?action=edit&id={job.id}")
+    submit(client, page, new_run_at="2099-01-01T09:00")
+    assert submit(client, page, new_run_at="2098-01-01T09:00").status_code == 409
 
 
 def test_a_job_that_has_had_an_attempt_is_cancelled_without_a_further_click(memory):

@@ -61,7 +61,7 @@ ROUTES = Map(
         Rule("/schedules", endpoint=schedules.index, methods=["GET"]),
         Rule("/schedules/show", endpoint=schedules.show, methods=["GET"]),
         Rule("/schedules/edit", endpoint=schedules.form, methods=["GET"]),
-        Rule("/schedules/edit", endpoint=Action(schedules.save, schedules.current, schedules.refused_form), methods=["POST"]),
+        Rule("/schedules/edit", endpoint=Action(schedules.save, schedules.current, schedules.form), methods=["POST"]),
         Rule("/schedules/pause", endpoint=Action(schedules.pause, schedules.current), methods=["POST"]),
         Rule("/schedules/resume", endpoint=Action(schedules.resume, schedules.current_pause), methods=["POST"]),
         Rule("/schedules/delete", endpoint=Action(schedules.delete, schedules.current), methods=["POST"]),

@@ -10,6 +10,7 @@ from hashlib import sha256
 from rota._utils.clock import Micros
 from rota.admin.schedules import Schedule
 from rota.model import JobRow, PauseRow, Transition, WorkerRow
+from rota.rules.limits.key_text import sized_key
 from rota.rules.limits.status import LimitPause, burst_phrase
 from rota.tasks.redaction.jobs import JobSecrets
 
@@ -19,26 +20,31 @@ def job(row: JobRow, action: str = Transition.RETRY) -> str:
     if action == Transition.CANCEL:
         return _digest(row.id, row.finished_at)
     if action == Transition.EDIT:
-        return _digest(row.id, row.queue, row.priority)
-    return _digest(row.id, row.finished_at, row.claim)
+        return _digest(row.id, row.queue, row.priority, row.due)
+    return _digest(row.id, row.finished_at, row.claim, row.due)
 
 
 def arguments(row: JobRow, secrets: JobSecrets) -> str:
     return _digest(job(row), secrets.arguments())
 
 
-def workflow(row: JobRow, steps: int) -> str:
-    """A job with this number of saved steps, for a change that depends on their values."""
-    return _digest(row.id, row.state.value, row.claim, steps)
+def workflow(row: JobRow, steps: int, secrets: JobSecrets) -> str:
+    """A job with this number of saved steps. Once it has steps, only a retry changes its arguments, and with them `due`."""
+    return _digest(row.id, row.state.value, row.claim, row.due, steps or secrets.arguments())
 
 
 def pause(row: PauseRow | LimitPause) -> str:
     return _digest(row.at, row.until, row.by)
 
 
-def size(text: str | None, burst: int | None) -> str:
-    """The override of a limit, or the own size of a key."""
-    return _digest(text and text + burst_phrase(burst))
+def size(text: str | None, burst: int | None, key: str | None = None) -> str:
+    """The override of a limit, or the own size of a key that is not secret."""
+    return _digest(text and (text + burst_phrase(burst), key and sized_key(key)))
+
+
+def field(text: str) -> str:
+    """The text with which a field was filled, to tell later whether the user has changed it."""
+    return _digest(text.replace("\r\n", "\n"))
 
 
 def worker(row: WorkerRow) -> str:

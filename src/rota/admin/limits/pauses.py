@@ -38,6 +38,7 @@ class Target(NamedTuple):
     """The words for it in messages and in the audit log. They have no secret."""
     warning: str | None = None
     """Set if the key looks like a misspelling."""
+    is_secret: bool = False
 
 
 def pause(
@@ -84,7 +85,7 @@ def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, 
     own = [row for row in partitions if sized_key(row.key) == key] or [LimitRow(name, key, running=0, held=0)]
     hidden = {sized_key(each) for each in hidden_keys(store, registry, redactor, name, [*own, *partitions])}
     if key in hidden:
-        return Target(key, f"a key of limit {name!r}")
+        return Target(key, f"a key of limit {name!r}", is_secret=True)
     meant = key_sizes.similar_key(key, in_use - hidden)
     return Target(key, f"key {key} of limit {name!r}", meant and f"no recent job has the key {key}: did you mean {meant}?")
 

@@ -31,7 +31,7 @@ def form(page: Page, problem: str | None = None) -> Response:
         status=409 if problem else 200,
         problem=problem,
         job=job,
-        state=states.workflow(job, earlier + len(steps)),
+        state=states.workflow(job, earlier + len(steps), page.secrets(job)),
         plan=plan,
         has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
     )

@@ -35,6 +35,7 @@ _MAX_IDLE = 1_000
 
 def index(page: Page, problem: str | None = None) -> Response:
     """Show the limits. With a `problem`, the submitted override form is shown again."""
+    listed_at = page.now  # before the pauses are read
     statuses = list_limits(page.store, page.app._limit_registry, page.app.now(), idle=_MAX_IDLE)
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
     declared = {} if page.app._limit_registry is None else page.app._limit_registry.declared()
@@ -59,7 +60,12 @@ def index(page: Page, problem: str | None = None) -> Response:
         unkeyed={name for name, limit in declared.items() if limit.key is None},
         listed=listed,
         hidden=hidden,
-        key_states={limit: _key_states(rows) for limit, rows in listed.items()},
+        key_sizes={
+            each[0].name: _key_sizes(each, listed[each[0].name], hidden[each[0].name])
+            for each in limits
+            if each[0].name in listed
+        },
+        listed_at=listed_at,
         most=_MAX_PARTITIONS,
         burst_phrase=burst_phrase,
         name=name,
@@ -71,10 +77,12 @@ def index(page: Page, problem: str | None = None) -> Response:
     )
 
 
-def _key_states(rows: list[tuple[int, LimitStatus]]) -> list[str]:
-    """Return the states that a form may change if its key is typed: that of an unset key, and those of the listed keys."""
-    sizes = [states.size(each.key_size, each.key_burst) for _, each in rows]
-    return [states.size(None, None), *sizes, *(states.pause(each.pause) for _, each in rows if each.pause)]
+def _key_sizes(partitions: list[LimitStatus], rows: list[tuple[int, LimitStatus]], hidden: set[str]) -> list[str] | None:
+    """Return the states for the form in which a key is typed, or `None` if the page does not show the size of every key."""
+    shown = [each for _, each in rows if each.key_size and each.key not in hidden]
+    if len(shown) < sum(bool(each.key_size) for each in partitions):
+        return None
+    return [states.size(None, None), *(states.size(each.key_size, each.key_burst, each.key) for each in shown)]
 
 
 def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[str, bool]:
@@ -111,7 +119,7 @@ def current_size(page: Page) -> list[Subject]:
     else:
         size = page.store.find_key_sizes([(name, target.key)]).get((name, target.key))
     text = "is not overridden" if size is None else f"is set to {size}{burst_phrase(own_burst(size))}"
-    state = states.size(None if size is None else str(size), own_burst(size))
+    state = states.size(None if size is None else str(size), own_burst(size), None if target.is_secret else target.key)
     return [Subject(state, f"The size of {target.subject} {text}.")]
 
 
@@ -153,7 +161,9 @@ def current_pause(page: Page) -> list[Subject]:
     name = page.request.form["name"]
     target = _target(page, name)
     pause = pauses.current_pause(page.store, name, target.key, page.now)
-    return [] if pause is None else [pause_subject(target.subject, pause)]
+    # A form in which the key is typed cannot list the pauses of all keys, so it carries the time of its page.
+    listed_at = forms.integer(page.request.form, "listed") or 0
+    return [] if pause is None or pause.at < listed_at else [pause_subject(target.subject, pause)]
 
 
 def pause(page: Page) -> Response:

@@ -15,7 +15,7 @@ from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app.schedules import ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
 from rota.codec.values import brief
-from rota.dashboard import forms
+from rota.dashboard import forms, states
 from rota.dashboard.actions import check_seen
 from rota.dashboard.argument_form import outline_of
 from rota.dashboard.formats import utc
@@ -52,13 +52,12 @@ def index(page: Page) -> Response:
 def show(page: Page) -> Response:
     if (schedule := _find(page, page.request.args)) is None:
         return _missing(page)
-    states, warning = run_states(page.store, [schedule]), timing_warning(schedule.cron)
     return page.render(
         "schedule.html",
         schedule=schedule,
-        states=states,
+        states=run_states(page.store, [schedule]),
         pauses=_pauses(page, [schedule]),
-        warning=warning,
+        warning=timing_warning(schedule.cron),
         local_time=local_time,
     )
 
@@ -67,12 +66,14 @@ def form(page: Page) -> Response:
     """Show the form for a new schedule or, given a task and a name, for a stored one."""
     if not page.can_change:
         return page.error(403, "Not allowed", "Only operators can change schedules.")
-    if "name" not in page.request.args:
+    if "name" not in page.request.values:
         return _render_form(page, {"new": "1", "name": "default", "task": page.request.args.get("task", "")})
-    if (schedule := _find(page, page.request.args)) is None or not schedule.stored:
+    if (schedule := _find(page, page.request.values)) is None or not schedule.stored:
         return _missing(page)
-    names = {"task": schedule.task, "name": schedule.name, "seen": page.schedule_state(schedule)}
-    return _render_form(page, _values_of(page, schedule) | names)
+    values = _values_of(page, schedule)
+    fields = {name: page.entered(name, text) for name, text in values.items()}
+    fields |= {f"was-{name}": states.field(text) for name, text in values.items()}
+    return _render_form(page, fields | {"task": schedule.task, "name": schedule.name, "seen": page.schedule_state(schedule)})
 
 
 def _values_of(page: Page, schedule: Schedule) -> dict[str, str]:
@@ -152,7 +153,7 @@ def _preview(stored: StoredSchedule, now: Micros) -> Schedule:
     return replace(active, status="paused") if stored.state.paused and active.upcoming else active
 
 
-def refused_form(page: Page, problem: str | None = None, status: int = 400) -> Response:
+def refused_form(page: Page, problem: str, status: int) -> Response:
     """Show the submitted form again. It reads the store only for invalid input, which has status 400."""
     return _render_form(page, page.request.form, problem, status)
 
