@@ -296,15 +296,16 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
     """Encode completions for `finish_and_claim.lua`, and return the simple successes and the other completions.
 
-    A success is *simple* if its job stays stored and it has no reason and no charges. Simple successes are sent as four
-    columns: ids, claims, durations and results. Every other completion is encoded individually.
+    A success is *simple* if its job stays stored and it has no reason and no charges, and no id is repeated. Simple successes
+    are sent as four columns: ids, claims, durations and results. Every other completion is encoded individually.
     """
     ids, claims, durations = [], [], []
     results: dict[int, str] = {}  # by position, which Lua counts from one
     rest = []
+    has_repeats = len({end.id for end in completions}) < len(completions)
     for end in completions:
         outcome = end.outcome
-        if not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
+        if has_repeats or not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
             # This completion is not a simple success.
             values = _encode_completion(end)
             if end.charges or end.slack:

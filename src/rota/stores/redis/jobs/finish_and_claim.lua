@@ -3,9 +3,9 @@
 -- skip_paused, handover, skip_tasks, offer, plain_only].
 --
 -- `succeeded` has the successful attempts whose jobs stay in the store, as four parallel lists: [ids, claims, tooks, results].
--- A "took" is the duration of an attempt. Every other completion is in `completions`, as an array of the fields named END_…
--- below. An entry of `cooldowns` is [name, key, duration], and an entry of a completion's END_CHARGES is [name, key, units,
--- span]. In both, the name and the key identify a limit's partition.
+-- A "took" is the duration of an attempt, and no id is repeated. Every other completion is in `completions`, as an array of
+-- the fields named END_… below. An entry of `cooldowns` is [name, key, duration], and an entry of a completion's END_CHARGES is
+-- [name, key, units, span]. In both, the name and the key identify a limit's partition.
 -- With `handover`, the script claims only jobs that take over the permits which the completions have freed.
 --
 -- Returns the ids of stale completions, whether the caller must run `promote`, and the claimed jobs. After a handover, the
@@ -80,7 +80,7 @@ local function finish_plain()
       local id, claim, result, packed = ids[number], claims[number], results[number], found[offset]
       -- `head` is the job's packed task and queue. It stays nil unless the job is plain.
       local head, claims_before
-      if packed and not job_cache[id] then head, claims_before = plain_header(packed) end
+      if packed then head, claims_before = plain_header(packed) end
       -- Appending works if the job is plain, the completion is for its current claim, and the result fits in the job.
       if head and claims_before + 1 == claim and not (result and #result > MAX_INLINE) then
         local ended = ended_at
@@ -89,11 +89,9 @@ local function finish_plain()
         if mark == 0xd3 and zero == 0 then -- the start of PERMITS_MARK
           packed, ended = strip_permits(packed, released, ended_at)
         end
-        packed = packed .. ended .. pack(tooks[number], result)
-        job_cache[id] = packed
         total = total + 1
         finished[total] = id
-        jobs[2 * total - 1], jobs[2 * total] = job_prefix .. id, packed
+        jobs[2 * total - 1], jobs[2 * total] = job_prefix .. id, packed .. ended .. pack(tooks[number], result)
         scored[2 * total - 1], scored[2 * total] = score, id
         moved[head] = (moved[head] or 0) + 1
         if awaited and awaited[offset] then awaited_successes[#awaited_successes + 1] = {id = id, result = result} end
@@ -214,38 +212,50 @@ end
 -- Claim these jobs in order until `max_bytes` is used up. Returns how many of the ids were handled: their jobs were claimed, or
 -- were missing. The caller must remove those ids from their waitlists.
 -- Only jobs with arguments longer than MAX_INLINE count against `max_bytes`, so plain jobs cost nothing extra.
-local function claim(ids)
+-- `found` and `keys` are from `Packed.read`. No write may be buffered, because plain jobs are written directly.
+local function claim(ids, found, keys)
   local moved = {} -- the number of claimed plain jobs, by packed task and queue
   local template = claim_template(worker)
-  local fitting = #ids
-  fetch(ids)
-  for number, id in ipairs(ids) do
-    local packed = job_cache[id]
+  local fitting, total = #ids, #claimed
+  local by_id, by_key, size = {}, {}, 0 -- the arguments of HSET and MSET, and their number
+  local missing = {}
+  for number = 1, #ids do
+    local id, packed = ids[number], found[number]
     local head, claims
     if packed then head, claims = plain_header(packed) end
     if head then
-      claimed[#claimed + 1] = claim_plain(running, id, packed, claims, template)
+      local updated, reply = Packed.claim(id, packed, claims, template)
+      if job_cache[id] then job_cache[id] = updated end
+      total, size = total + 1, size + 2
+      by_id[size - 1], by_id[size] = id, updated
+      by_key[size - 1], by_key[size] = keys[number], updated
+      claimed[total] = reply
       moved[head] = (moved[head] or 0) + 1
     elseif packed then
+      job_cache[id] = packed
       local job = load(id)
       local reply = claim_job(worker, id, job, template)
-      claimed[#claimed + 1] = reply
+      total = total + 1
+      claimed[total] = reply
       if job[ARGS] == true then bytes_left = bytes_left - #reply end
       if bytes_left <= 0 then
         fitting = number
         break
       end
     else
-      drop_missing(id)
+      missing[#missing + 1] = id
     end
   end
+  call_batched('HSET', running, by_id)
+  Packed.write(by_key)
+  for _, id in ipairs(missing) do drop_missing(id) end -- only now, because this may load other jobs
   count_plain(moved, 'queued', 'running')
   return fitting
 end
 
 -- Return whether the claim must be left to `admit`: one of these jobs has a limit or was held, or fairness keys take turns in
 -- one of their waitlists. `taken` has the number of ids from each waitlist, by the waitlist's key.
-local function any_needs_admit(ids, taken)
+local function any_needs_admit(ids, found, taken)
   if plain_only[PLAIN_ONLY_BY_KEY] then
     for key in pairs(taken) do
       local band = key:sub(#base + 2) -- `turns.lua` names a waitlist by its key without the base and the colon
@@ -255,11 +265,11 @@ local function any_needs_admit(ids, taken)
   local limited = {}
   for _, task in ipairs(plain_only[PLAIN_ONLY_TASKS]) do limited[task] = true end
   local checked = {} -- plain jobs with the same task and queue need only one check
-  fetch(ids)
-  for _, id in ipairs(ids) do
-    local packed = job_cache[id]
+  for number, id in ipairs(ids) do
+    local packed = found[number]
     local head = packed and plain_header(packed)
     if packed and not (head and checked[head]) then
+      job_cache[id] = packed
       local job = load(id)
       if limited[job[TASK]] or job[PARTITION] then return true end
       if head then checked[head] = true end
@@ -269,7 +279,7 @@ local function any_needs_admit(ids, taken)
 end
 
 -- Admit no job to a partition for this duration.
-local function start_cooldown(partition, duration)
+function Ends.start_cooldown(partition, duration)
   local ends_at = now + duration
   local closed_until = math.max(ends_at, Partitions.read(partition).closed or 0)
   Partitions.retain(partition, ends_at, 'closed', closed_until)
@@ -282,7 +292,7 @@ if #completions > 0 then Ends.record_all() end
 local function claim_and_reply()
   -- The ids of the jobs that are queued now because their parents have succeeded in this script, or false.
   local followers = #succeeded_links > 0 and Settle.count_succeeded_links()
-  for _, each in ipairs(cooldowns) do start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
+  for _, each in ipairs(cooldowns) do Ends.start_cooldown(Partitions.name(each), each[COOLDOWN_DURATION]) end
   if handover then
     if followers and #followers > 0 then notify() end
     local passed, permits = Handover.run(worker, queues, limit, handover)
@@ -302,13 +312,14 @@ local function claim_and_reply()
       local ids, taken, keys
       if skip then
         ids, keys = Skipping.peek(worker, queues, wanted, skip)
-        local fitting = claim(ids)
+        local fitting = claim(ids, Packed.read(ids))
         for number = 1, fitting do call('ZREM', keys[number], ids[number]) end
       else
         ids, taken = peek_waitlists('queued', queues, wanted)
-        needs_admit = plain_only and any_needs_admit(ids, taken)
+        local found, job_keys = Packed.read(ids)
+        needs_admit = plain_only and any_needs_admit(ids, found, taken)
         if needs_admit then break end
-        local fitting = claim(ids)
+        local fitting = claim(ids, found, job_keys)
         -- If `max_bytes` ended the claim early, count again how many of the handled ids came from each waitlist.
         if fitting < #ids then taken = select(2, peek_waitlists('queued', queues, fitting)) end
         for key, total in pairs(taken) do call('ZREMRANGEBYRANK', key, 0, total - 1) end

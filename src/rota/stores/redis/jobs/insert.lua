@@ -24,14 +24,19 @@ if uses_headroom then stretch_memory_limit(1.4) end
 local heads = ARGV[2]
 local head_at = 1 -- where the header of the next plain job to add begins
 
--- Return the first id that belongs to a different job. If there is none, `job_cache` afterwards has an entry for every new id.
+local stored, keys = {}, {} -- for each entry of `batches`, the results of `Packed.read`
+
+-- Return the first id that belongs to a different job. If there is none, `job_cache` afterwards has an entry for each of `jobs`.
 local function collision()
   local at = 1
-  for _, each in ipairs(batches) do
+  for index, each in ipairs(batches) do
     local ids, lengths = unpack(each, 6, 7)
-    fetch(ids)
-    for number, id in ipairs(ids) do
-      if job_cache[id] then
+    stored[index], keys[index] = Packed.read(ids)
+    local found = stored[index]
+    for number = 1, #ids do
+      if found[number] then
+        local id = ids[number]
+        job_cache[id] = found[number]
         local task, _, _, _, _, args = cmsgpack.unpack(heads:sub(at, at + lengths[number] - 1))
         if collides(id, task, args) then return id end
       end
@@ -62,7 +67,7 @@ local function unknown_parent()
 end
 
 -- Add the jobs of one entry of `batches`, except those that are already stored.
-local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
+local function add_plain(found, job_keys, task, queue, priority, run_at, delay, ids, lengths)
   local due = run_at or now + delay
   local state = due > now and 'scheduled' or 'queued'
   local tail = pack(now, state, due)
@@ -73,20 +78,28 @@ local function add_plain(task, queue, priority, run_at, delay, ids, lengths)
   else
     key = SCHEDULED
   end
-  local added = 0
-  for number, id in ipairs(ids) do
-    local head = heads:sub(head_at, head_at + lengths[number] - 1)
-    head_at = head_at + lengths[number]
-    if not job_cache[id] then
-      unsaved[id] = PLAIN_HEAD .. head .. tail -- the array's own header, the fields before CREATED, and the remaining fields
-      add(key, due, id)
-      if band then Turns.join(band, nil, due, id) end -- nil: a plain job has no fairness key
-      add(ALL, 0, id)
-      added = added + 1
+  local takes_turns = band and call('EXISTS', Turns.key(band)) == 1
+  local score = string.format('%.0f', due) -- the server would format a number again for each job
+  local waiting, listed, added, size = {}, {}, {}, 0 -- the arguments of two ZADDs and MSET, and their number
+  for number = 1, #ids do
+    local id, from = ids[number], head_at
+    head_at = from + lengths[number]
+    if not found[number] then
+      size = size + 2
+      -- The array's own header, the fields before CREATED, and the remaining fields.
+      added[size - 1], added[size] = job_keys[number], PLAIN_HEAD .. heads:sub(from, head_at - 1) .. tail
+      waiting[size - 1], waiting[size] = score, id
+      listed[size - 1], listed[size] = '0', id
+      if takes_turns then Turns.join(band, nil, due, id) end -- nil: a plain job has no fairness key
     end
   end
-  count_many(queue, task, state, added)
-  if added > 0 then notify() end
+  if size == 0 then return end
+  Packed.write(added)
+  call_batched('ZADD', ALL, listed)
+  call_batched('ZADD', key, waiting)
+  members_of(adding, key) -- so that `flush` registers the waitlist
+  count_many(queue, task, state, size / 2)
+  notify()
 end
 
 -- A *request* is a list of enqueue calls that is carried out only once; see `rota.model.lasting_keys.RequestCall`. NEW_REQUEST
@@ -121,7 +134,7 @@ local collided = collision()
 if collided or dry_run then return done(pack(collided or {})) end
 local unknown = not parents_checked and unknown_parent()
 if unknown then return done(pack(unknown)) end
-for _, each in ipairs(batches) do add_plain(unpack(each, 1, 7)) end
+for index, each in ipairs(batches) do add_plain(stored[index], keys[index], unpack(each, 1, 7)) end
 local holders = {}
 for number, new in ipairs(jobs) do
   local holder

@@ -87,9 +87,10 @@ def _insert_many(client: Client, chunks: Iterable[Sequence[NewJob]], now: Micros
     link_count = 0
     with SpooledTemporaryFile(_SPOOL_BYTES) as spool:
         for chunk in chunks:
-            _check_parents(client, chunk, seen, now)
+            if links := [link for job in chunk for link in job.after]:
+                _check_parents(client, chunk, seen, now)
             check_repeats(chunk, seen)
-            link_count += sum(len(job.after) for job in chunk)
+            link_count += len(links)
             ids_by_chunk.append([job.id for job in chunk])
             headers, individual_jobs, plain_groups = records.encode_jobs(chunk)
             # An id that is already stored may be a harmless repeat of the same job, or a collision with another job. A dry run

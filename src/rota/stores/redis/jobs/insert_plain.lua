@@ -9,18 +9,18 @@
 -- that worker and publishes it on the worker's channel. The message is the job in the form of `job_reply`, or [that reply,
 -- permits] if the job took a permit.
 
-local DONE = pack(nil)
 local id, task, queue, priority, run_at, delay = unpack(input, 2, 7)
 local header, on_cluster = ARGV[2], ARGV[3]
-local key = base .. ':queued:' .. priority .. ':' .. queue -- the waitlist of this queue and priority
+local band = string.format('queued:%d:', priority) .. queue
+local key = base .. ':' .. band -- the waitlist of this queue and priority
 -- This set exists while fairness keys take turns in the waitlist; see `turns.lua`.
-local fair_set = base .. ':turns:queued:' .. priority .. ':' .. queue
+local fair_set = base .. ':turns:' .. band
 
 -- One command tests four keys. EXISTS counts a repeated key each time, so the waitlist (`key`) adds 1 to the sum, IDLE_WORKERS
 -- adds 2, and the lock and the fair set add 4 each. The lock and the fair set share a weight because both are rare. If either
 -- exists, the lock is read to tell them apart. The lock's field 'words' is its error message.
-local found = call('EXISTS', key, IDLE_WORKERS, IDLE_WORKERS, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK, TRANSFER_LOCK,
-  fair_set, fair_set, fair_set, fair_set)
+local idle, lock = IDLE_WORKERS, TRANSFER_LOCK
+local found = call('EXISTS', key, idle, idle, lock, lock, lock, lock, fair_set, fair_set, fair_set, fair_set)
 local others_wait = found % 2 == 1
 local any_idle = found % 4 >= 2
 local locked_or_fair = found >= 4
@@ -31,9 +31,37 @@ local due = run_at or now + delay
 local state = due > now and 'scheduled' or 'queued'
 local packed = PLAIN_HEAD .. header .. pack(now, state, due)
 if call('SETNX', job_key(id), packed) == 0 then return pack(false) end
-call('ZADD', ALL, 0, id)
+call('ZADD', ALL, '0', id)
 
-local function count_one() call('HINCRBY', COUNTS, queue .. '\0' .. task .. '\0' .. state, 1) end
+-- End the script.
+local function count_and_notify(wakes_workers)
+  call('HINCRBY', COUNTS, queue .. '\0' .. task .. '\0' .. state, '1')
+  if wakes_workers then call(PUBLISH, base .. ':ring', '') end
+  return NIL
+end
+
+-- Add the job to its waitlist.
+local function enqueue()
+  call('ZADD', key, due, id)
+  if locked_or_fair then -- not locked, so fairness keys take turns here; the job joins them under the empty key
+    call('ZADD', fair_set, 0, '\0' .. string.format('%018.0f', math.max(due, 0)) .. id)
+  end
+  if not others_wait then -- a non-empty waitlist is already registered
+    call('ZADD', base .. ':queued:priorities:' .. queue, priority, priority)
+    call('SADD', base .. ':queued', queue)
+  end
+  return count_and_notify(any_idle)
+end
+
+if state == 'scheduled' then
+  call('ZADD', base .. ':scheduled', due, id)
+  -- Idle workers are woken only if this job is the next to become due. Otherwise they read their timers again at that time.
+  return count_and_notify(any_idle and call('ZCOUNT', base .. ':scheduled', now + 1, due) == 1)
+end
+-- A queue without registered priorities has no queued jobs, so a delivery overtakes none.
+if others_wait or not any_idle or call('EXISTS', base .. ':queued:priorities:' .. queue) == 1 then return enqueue() end
+
+-- stage: Only a job for an idle worker needs the code that delivers it.
 
 -- Sample a few offers and deliver the job to the first worker whose offer is valid. Returns true if the job was delivered. A
 -- dead worker is recognized by its expired lease or its missing subscription.
@@ -107,31 +135,11 @@ local function deliver()
         call('SET', job_key(id), updated)
         call('HSET', base .. ':running:' .. worker, id, updated)
         state = 'running'
-        count_one()
         return true
       end
     end
   end
 end
 
-if state == 'scheduled' then
-  call('ZADD', base .. ':scheduled', due, id)
-  -- From here on, `any_idle` means that idle workers must be woken. They are woken only if this job is the next to become due.
-  -- If another job is due first, the workers read their timers again at that job's due time.
-  any_idle = any_idle and call('ZCOUNT', base .. ':scheduled', now + 1, due) == 1
-else
-  local priorities = base .. ':queued:priorities:' .. queue
-  -- A queue without registered priorities has no queued jobs, so a delivery overtakes none.
-  if any_idle and call('EXISTS', priorities) == 0 and deliver() then return DONE end
-  call('ZADD', key, due, id)
-  if locked_or_fair then -- not locked, so fairness keys take turns here; the job joins them under the empty key
-    call('ZADD', fair_set, 0, '\0' .. string.format('%018.0f', math.max(due, 0)) .. id)
-  end
-  if not others_wait then -- a non-empty waitlist is already registered
-    call('ZADD', priorities, priority, priority)
-    call('SADD', base .. ':queued', queue)
-  end
-end
-count_one()
-if any_idle then call(PUBLISH, base .. ':ring', '') end
-return DONE
+if deliver() then return count_and_notify(false) end
+return enqueue()

@@ -51,13 +51,19 @@ local function has_permit(permits, partition)
   end
 end
 
--- Claim a plain job that has been removed from its waitlist and had `claims` earlier claims. `running` is the worker's
--- `running_key`. Returns the job's reply, which contains the job as it was before the claim.
+-- For a plain job with `claims` earlier claims, return its packed form after this claim, and its reply. The reply contains the
+-- job as it was before the claim.
+function Packed.claim(id, packed, claims, template)
+  local number = claims == 0 and '\1' or string.char(claims + 1) -- packed as one byte
+  return packed .. number .. template.tail, REPLY_HEAD .. id .. NIL .. packed
+end
+
+-- Claim a plain job that has been removed from its waitlist, and return its reply. `running` is the worker's `running_key`.
 local function claim_plain(running, id, packed, claims, template)
-  local updated = packed .. string.char(claims + 1) .. template.tail -- the claim number is packed as one byte
+  local updated, reply = Packed.claim(id, packed, claims, template)
   job_cache[id], unsaved[id] = updated, updated
   add_running(running, id, updated)
-  return REPLY_HEAD .. id .. NIL .. packed
+  return reply
 end
 
 -- Claim a job that is in no index and no counter, and return its reply. `start` is the start time that the job has reserved

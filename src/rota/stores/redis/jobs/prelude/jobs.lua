@@ -67,6 +67,10 @@ end
 -- nil for any other job, and for a plain job whose names or claim counts are too large for the short encodings below. This
 -- reads the MessagePack bytes of the first five fields, to avoid decoding the job.
 local function plain_header(packed)
+  -- Most jobs are a short array that begins with their names, no claims and `true`. Other bytes can match this pattern too, so
+  -- a match counts only if the code below has found the same names before.
+  local names = packed:match('^[\144-\159](%Z+)%z%z\195')
+  if Packed.known_names[names] then return names, 0 end
   local from = packed:byte() < 0xa0 and 2 or 4 -- after the array's header, which has one byte or three
   local at = from
   for _ = 1, 2 do -- step over TASK and QUEUE
@@ -82,7 +86,10 @@ local function plain_header(packed)
   -- CLAIM and EXCUSED must take one byte each, as integers below 0x80 do. The next claim number must also fit in one byte. 0xc3
   -- is `true`.
   local claim, excused, plain = packed:byte(at, at + 2)
-  if claim < 0x7f and excused < 0x80 and plain == 0xc3 then return packed:sub(from, at - 1), claim end
+  if claim >= 0x7f or excused >= 0x80 or plain ~= 0xc3 then return nil end
+  names = packed:sub(from, at - 1)
+  Packed.known_names[names] = true
+  return names, claim
 end
 
 -- Set one of a job's text fields: ARGS, CONTEXT, RESULT, REASON or PROGRESS. Long text is stored separately, so that state

@@ -43,15 +43,30 @@ local function remove_running(key, id)
   members[#members + 1] = id
 end
 
+-- Reads and writes of packed jobs that bypass the buffer and the cache. `known_names` belongs to `plain_header`.
+local Packed = {known_names = {}}
+
+-- Return the stored jobs with these ids, with false for a missing job, and their keys.
+function Packed.read(ids)
+  local keys, prefix = {}, job_key('')
+  for at = 1, #ids do keys[at] = prefix .. ids[at] end
+  local found = #ids > 0 and call('MGET', unpack(keys, 1, math.min(UNPACK_BATCH, #ids))) or {}
+  for first = UNPACK_BATCH + 1, #ids, UNPACK_BATCH do
+    local page = call('MGET', unpack(keys, first, math.min(first + UNPACK_BATCH - 1, #ids)))
+    for at = 1, #page do found[first + at - 1] = page[at] end
+  end
+  return found, keys
+end
+
+-- Write jobs. In `jobs`, keys and packed jobs alternate.
+function Packed.write(jobs)
+  for at = 1, #jobs, UNPACK_BATCH do call('MSET', unpack(jobs, at, math.min(at + UNPACK_BATCH - 1, #jobs))) end
+end
+
 -- Read many jobs into the cache for `load`.
 local function fetch(ids)
-  for first = 1, #ids, UNPACK_BATCH do
-    local keys = {}
-    for at = first, math.min(first + UNPACK_BATCH - 1, #ids) do keys[#keys + 1] = job_key(ids[at]) end
-    for at, packed in ipairs(call('MGET', unpack(keys))) do
-      local id = ids[first + at - 1]
-      if job_cache[id] == nil then job_cache[id] = packed end
-    end
+  for at, packed in ipairs((Packed.read(ids))) do
+    if job_cache[ids[at]] == nil then job_cache[ids[at]] = packed end
   end
 end
 
@@ -75,6 +90,6 @@ local function flush()
     jobs[#jobs + 1] = job_key(id)
     jobs[#jobs + 1] = packed
   end
-  for at = 1, #jobs, UNPACK_BATCH do call('MSET', unpack(jobs, at, math.min(at + UNPACK_BATCH - 1, #jobs))) end
+  Packed.write(jobs)
   unsaved, adding, removing, starting, stopping, indexed = {}, {}, {}, {}, {}, {}
 end
