@@ -366,6 +366,18 @@ CONTENDERS = (
         measures=("ordinary", "throughput", "latency", "mixed", "cold"),
     ),
     Contender(
+        name="blitzq",
+        store="redis",
+        adapter="peer_blitzq",
+        worker=("{bin}/blitzq", "worker", "peer_blitzq:app", "--concurrency", "500"),
+        unfinished="",
+        settings="async tasks, --concurrency 500, no results",
+        package="blitzq",
+        needs=("blitzq",),
+        asynchronous=False,
+        measures=("throughput", "latency", "bulk"),
+    ),
+    Contender(
         name="huey",
         store="redis",
         adapter="peer_huey",

@@ -83,7 +83,9 @@ def _headline(previous: str, section: Section, results: Results, facts: dict[str
                     row.append(report.best_peer_cell(results, store, figure))
             rows.append(row)
     measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    notes = [f"One worker, on {facts['machine']}.", _where_behind(rows), _ordinary_note(previous, section, results)]
+    servers = [each for each in facts["versions"].split(", ") if each.lower().startswith(("postgresql", "valkey", "sqlite"))]
+    setting = f"One worker, on {', '.join([facts['machine'], *servers])}. Ratios vary between machines."
+    notes = [setting, _where_behind(rows), _ordinary_note(previous, section, results)]
     return "\n".join([measured, "", *filter(None, notes)])
 
 

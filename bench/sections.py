@@ -100,7 +100,8 @@ SECTIONS = (
         "Every library does only this, with its [tuned settings](#settings). Rota has one slot.\n"
         "The others include each store's fastest at empty jobs.\n"
         "In the second table, *everything on* adds a timeout, a per-job resource, a kept result, and Rota's own handler\n"
-        "and INFO lines.",
+        "and INFO lines. The last row validates the argument and logs the line without any queue, which is the limit for one\n"
+        "interpreter.",
         "ordinary",
         compared=(
             ORDINARY,
@@ -113,6 +114,7 @@ SECTIONS = (
             Figure("Untuned, everything on: enqueue's CPU time", "ordinary untuned enqueue", MICROSECONDS),
             Figure("Same work, `StreamHandler`: jobs per second", "ordinary stream handler"),
             Figure("Same work, Rota's handler: jobs per second", "ordinary rota handler"),
+            Figure("Same work in a loop, without a queue: jobs per second", "ordinary bare"),
         ),
         unit="Rota alone, eight slots",
     ),

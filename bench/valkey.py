@@ -1,7 +1,7 @@
 """A Valkey server of its own for every run, in the settings of one that is to keep jobs: with a log, synced each second.
 
-It is Debian's where that can be had, as the tests get it. The one that comes with the packages for development takes its memory
-from the C library, where that of distributions has jemalloc; among a million keys it is slower by half.
+It is conda-forge's build, which has jemalloc like those of distributions. The build in the development packages lacks it, and
+runs scripts up to half as fast.
 """
 
 from __future__ import annotations
@@ -22,7 +22,8 @@ from typing import Any
 import redis
 
 sys.path.append(str(Path(__file__).parents[1] / "tests"))
-from support.redis_versions import NEWEST, program
+from support import conda_forge
+from support.redis_versions import FOLDER
 
 SETTINGS = {
     "bind": "127.0.0.1",
@@ -33,6 +34,7 @@ SETTINGS = {
     "auto-aof-rewrite-percentage": "0",
 }
 """All else is as it comes."""
+VERSION = "9.1"
 PATIENCE = 30
 """How many seconds a server may take to start."""
 
@@ -121,7 +123,7 @@ def serving(folder: Path) -> Iterator[RedisPlace]:
         port = int(found.getsockname()[1])
     settings = [word for name, value in (SETTINGS | {"port": str(port)}).items() for word in (f"--{name}", value)]
     with (folder / "log").open("wb") as log:
-        server = subprocess.Popen([*program(usual_version()), *settings], cwd=folder, stdout=log, stderr=log)
+        server = subprocess.Popen([program(), *settings], cwd=folder, stdout=log, stderr=log)
     try:
         with redis.Redis(port=port) as client:
             wait_for(client)
@@ -132,13 +134,10 @@ def serving(folder: Path) -> Iterator[RedisPlace]:
         shutil.rmtree(folder)
 
 
-def usual_version() -> str:
-    """A server as most people have it, else the one that is there."""
-    try:
-        program("valkey-8.1")
-    except RuntimeError:
-        return NEWEST
-    return "valkey-8.1"
+def program() -> Path:
+    remedy = "run the benchmark again when conda-forge can be reached"
+    root = conda_forge.installed(FOLDER / f"valkey-{VERSION}-jemalloc", f"valkey-server {VERSION}.*", remedy)
+    return root / "bin" / "valkey-server"
 
 
 def wait_for(client: redis.Redis) -> None:

@@ -28,5 +28,11 @@ def enqueue(n: int) -> None:
     script.one_by_one(lambda: process.enqueue(ORDER), n)
 
 
+def bare(n: int) -> None:
+    """Do a job's work without a queue: validate the stored argument, and log the line."""
+    stored = ORDER.model_dump_json()
+    script.one_by_one(lambda: ship(Order.model_validate_json(stored)), n)
+
+
 def fill(n: int) -> None:
     process.enqueue_many([(ORDER,)] * n)

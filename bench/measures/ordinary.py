@@ -6,7 +6,7 @@ import time
 from dataclasses import replace
 
 from bench.contenders import Contender
-from bench.session import Measure, Session, is_rota
+from bench.session import Measure, Session, is_rota, rate
 from bench.usage import cpu_seconds
 from bench.workers import Broken, Run
 
@@ -37,8 +37,14 @@ def handlers(session: Session, rota: Contender) -> None:
         setup = replace(_tuned(rota, "--concurrency", "8"), variables={"BENCH_HANDLER": handler})
         with session.run(setup) as run:
             run.answers("fill", jobs)
-            rate, _ = _drain(run, jobs, lines_per_job=1)
-        session.note(rota, f"ordinary {handler} handler", rate)
+            per_second, _ = _drain(run, jobs, lines_per_job=1)
+        session.note(rota, f"ordinary {handler} handler", per_second)
+
+
+def bare(session: Session, rota: Contender) -> None:
+    """The work alone, in a loop: the limit for one interpreter."""
+    with session.run(_tuned(rota)) as run:
+        session.note(rota, "ordinary bare", rate(run.answers("bare", _backlog(session))))
 
 
 def _tuned(contender: Contender, *flags: str) -> Contender:
@@ -59,8 +65,8 @@ def _note_costs(session: Session, contender: Contender, figure: str, lines_per_j
         if not contender.slow:
             run.answers("fill", more := _backlog(session))
             jobs += more
-        rate, cpu = _drain(run, jobs, lines_per_job)
-    session.note(contender, figure, rate)
+        per_second, cpu = _drain(run, jobs, lines_per_job)
+    session.note(contender, figure, per_second)
     session.note(contender, f"{figure} worker", cpu * 1e6)
     session.note(contender, f"{figure} enqueue", sent["cpu"] / ENQUEUES * 1e6)
 
@@ -85,4 +91,5 @@ MEASURES = (
     Measure("ordinary", same_work, lambda contender: contender.name in ("rota", *BEST_KNOWN, *FASTEST[contender.store])),
     Measure("ordinary", untuned, is_rota),
     Measure("ordinary", handlers, is_rota),
+    Measure("ordinary", bare, is_rota),
 )

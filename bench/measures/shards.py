@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from bench.contenders import Contender
 from bench.session import Measure, Session, is_rota
 from bench.usage import cpu_seconds
-from bench.valkey import RedisPlace, usual_version
+from bench.valkey import RedisPlace
 from bench.workers import collect, prepared
 from rota import Rota
 
@@ -25,7 +25,7 @@ def act(session: Session, contender: Contender) -> None:
     from support.redis_cluster import clustered  # `bench.valkey` puts it on the path
 
     settings = {"appendonly": "yes", "appendfsync": "everysec", "auto_aof_rewrite_percentage": 0}
-    with clustered(usual_version(), **settings) as cluster:
+    with clustered("valkey-9.0", **settings) as cluster:  # the newest that the tests have with jemalloc
         with Rota(cluster.url(prefix="three")) as app:
             others = str(app.store.health().facts["free_prefixes"]).split(", ")
         one = _busiest(session, contender, cluster, ["one"])
