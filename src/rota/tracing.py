@@ -84,7 +84,7 @@ def instrument(
         raise ConfigError(f"instrument got {type(app).__name__}, not an app: pass your Rota instance")
     for name, value in (("parent", parent), ("name_by_task", name_by_task), ("baggage", baggage)):
         check_flag(name, value)
-    if any(isinstance(getattr(hook.function, "__self__", None), _Tracing) for hook in app._hooks.of(When.ENQUEUE, "")):
+    if any(isinstance(getattr(hook.function, "__self__", None), _Tracing) for hook in app._core.hooks.of(When.ENQUEUE, "")):
         log.warning("the app is already instrumented, so this call of instrument has no effect: call it once")
         return
     tracing = _Tracing(app, tracer_provider, logger_provider, parent, name_by_task, baggage)

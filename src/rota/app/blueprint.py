@@ -83,9 +83,9 @@ class Blueprint(Includable):
         apps = [app for reference in self._apps.keyrefs() if (app := reference()) is not None]
         if (environment := current.get()) is not None:
             for app in apps:
-                if app._runtime.resources is environment.resources:
-                    return app._client
-        return next((app._client for app in reversed(apps) if app in preferred_apps), None)
+                if app._core.runtime.resources is environment.resources:
+                    return app._core.client
+        return next((app._core.client for app in reversed(apps) if app in preferred_apps), None)
 
     def _update(self, app: Rota) -> None:
         for declaration in self._declarations[self._apps[app] :]:
@@ -97,12 +97,12 @@ def _bind(task: Task[..., Any, Any], app: Rota) -> None:
     """Send the task's enqueues to this app. The app that had them keeps a copy, with which it runs its own jobs."""
     previous = task._client.app
     if isinstance(previous, Rota) and not isinstance(previous, _Collector):
-        with previous._packages.deferred():
+        with previous._core.packages.deferred():
             if previous.tasks.get(task.name) is task:
-                previous.tasks[task.name] = task._copy_for(previous._client)
-    task._apply_defaults(app._task_defaults)
-    task.client, task.hooks = app._client, app._hooks
-    with app._packages.deferred():
+                previous.tasks[task.name] = task._copy_for(previous._core.client)
+    task._apply_defaults(app._core.task_defaults)
+    task.client, task.hooks = app._core.client, app._core.hooks
+    with app._core.packages.deferred():
         app.tasks[task.name] = task
 
 
@@ -111,19 +111,19 @@ class _Collector(TrialApp):
 
     def __init__(self, blueprint: Blueprint, defaults: TaskDefaults | None) -> None:
         super().__init__("memory://")
-        self._lazy_store = _NoStore("memory://", {})
+        self._core.lazy_store = _NoStore("memory://", {})
         self._blueprint = blueprint
         self._own_defaults = task_factory.checked_defaults(defaults)
 
     def _new_task(self, function: Callable[..., Any], given: dict[str, Any]) -> Task[..., Any, Any]:
-        make = partial(task_factory.new_task, self._client, function, given, self._own_defaults)
+        make = partial(task_factory.new_task, self._core.client, function, given, self._own_defaults)
         task = make()
         task._share(lru_cache(maxsize=8)(make))
         return task
 
     def _register(self, task: Task[..., Any, Any]) -> None:
         def declare(app: Rota) -> None:
-            app._register(copy := task._copy_for(app._client))
+            app._register(copy := task._copy_for(app._core.client))
             task.second_import = copy.second_import
             if not task.second_import:
                 _bind(task, app)
@@ -138,7 +138,7 @@ class _Collector(TrialApp):
 
     def _add_schedule(self, entry: Entry) -> None:
         def declare(app: Rota) -> None:
-            app._add_schedule(entry if entry.job_for is None else replace(entry, job=entry.job_for(app._client)))
+            app._add_schedule(entry if entry.job_for is None else replace(entry, job=entry.job_for(app._core.client)))
 
         super()._add_schedule(entry)
         self._blueprint._declare(declare)

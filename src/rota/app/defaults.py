@@ -40,7 +40,7 @@ class TaskDefaults:
             return options
         if connection is None:
             return self._remember(name, self._app.store.declared(name))
-        store = self._app._lazy_store.open_for_transaction()
+        store = self._app._core.lazy_store.open_for_transaction()
         with suppress(ConfigError, NotSupported):  # the enqueue reports an unsuitable connection
             if (adapter := sync_adapter(connection, "enqueue")).system == "postgresql":
                 with connection_lock(adapter.native):
@@ -53,7 +53,7 @@ class TaskDefaults:
             return options
         if connection is None:
             return self._remember(name, await self._in_thread(lambda: self._app.store.declared(name)))
-        store = await self._in_thread(self._app._lazy_store.open_for_transaction)
+        store = await self._in_thread(self._app._core.lazy_store.open_for_transaction)
         with suppress(ConfigError, NotSupported):
             if (adapter := async_adapter(connection, "enqueue")).system == "postgresql":
                 async with aconnection_lock(adapter.native):

@@ -7,6 +7,7 @@ from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from importlib import import_module
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 from weakref import WeakKeyDictionary
 
@@ -101,24 +102,27 @@ class Packages:
             self._thread.deferred = before
 
 
-def after_imports() -> Any:
-    """Return an attribute for the app's class, which imports the pending packages before it is read."""
-    return _AfterImports()
+def after_imports(packages: str) -> Any:
+    """Return a class attribute that imports the pending packages before it is read. `packages` is the path to `Packages`."""
+    return _AfterImports(attrgetter(packages))
 
 
 class _AfterImports:
+    def __init__(self, packages_of: Callable[[object], Packages]) -> None:
+        self._packages_of = packages_of
+
     def __set_name__(self, owner: type, name: str) -> None:
         self._name = name
 
-    def __get__(self, app: Any, owner: type) -> Any:
-        if app is None:
+    def __get__(self, instance: object, owner: type) -> Any:
+        if instance is None:
             return self
-        if app._packages.pending:
-            app._packages.load()
-        return app.__dict__[self._name]
+        if self._packages_of(instance).pending:
+            self._packages_of(instance).load()
+        return instance.__dict__[self._name]
 
-    def __set__(self, app: object, value: object) -> None:
-        app.__dict__[self._name] = value
+    def __set__(self, instance: object, value: object) -> None:
+        instance.__dict__[self._name] = value
 
 
 def is_task_module(module: str, package: str) -> bool:

@@ -11,50 +11,40 @@ from uuid import UUID
 
 from msgspec.structs import replace
 
-from rota._utils.clock import Micros, to_duration, to_timestamp
+from rota._utils.clock import Micros, to_timestamp
 from rota._utils.ids import id_text
 from rota._utils.lazy_modules import LazyModule
 from rota._utils.progress import no_progress
 from rota._utils.write_guard import check_may_write
 from rota.app.async_methods import async_variant
-from rota.app.client import Client
+from rota.app.core import Core
 from rota.codec.values import brief
 from rota.errors import JobNotFound
 from rota.model import Changed, Filter, Migration, PauseRow, State, Transition, WorkerRow
 from rota.model.signal_waits import SignalWait
 from rota.model.states import WorkerRequest
-from rota.rules.options import UserConnection, check_flag, edit_of
-from rota.rules.settings import DAY, Settings, ages
+from rota.rules.options import UserConnection, edit_of
+from rota.rules.settings import DAY, ages
 from rota.rules.tenants import scoped_name
 from rota.stores.base import Store
-from rota.stores.lazy import LazyStore
 from rota.tasks.app_protocol import App
 from rota.tasks.declaration.conversion import ForeignTask, optional_task_name, task_name
-from rota.tasks.hooks.registry import Hooks
 from rota.tasks.job import Job, not_found
-from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.named_task import NamedTask
-from rota.tasks.schedules.registry import ScheduleRegistry
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:
     from rota import admin
     from rota.admin.health import wait_limits
-    from rota.admin.health.problems import kinds as health_rules
-    from rota.admin.health.problems import tenants as tenant_problems
     from rota.app import schedule_names, writes
     from rota.app import schedules as schedule_edits
     from rota.rules.schedules import changes as schedule_changes
     from rota.stores import tenant_view as tenant_views
-    from rota.tasks.redaction import values as redaction
 else:
     admin = LazyModule("rota.admin")
     schedule_names = LazyModule("rota.app.schedule_names")
     writes = LazyModule("rota.app.writes")
     schedule_edits = LazyModule("rota.app.schedules")
-    redaction = LazyModule("rota.tasks.redaction.values")
-    health_rules = LazyModule("rota.admin.health.problems.kinds")
-    tenant_problems = LazyModule("rota.admin.health.problems.tenants")
     schedule_changes = LazyModule("rota.rules.schedules.changes")
     wait_limits = LazyModule("rota.admin.health.wait_limits")
     tenant_views = LazyModule("rota.stores.tenant_view")
@@ -68,12 +58,7 @@ class Operations:
 
     eager: bool
     tasks: dict[str, Task[..., Any, Any]]
-    _client: Client
-    _hooks: Hooks
-    _lazy_store: LazyStore
-    _limit_registry: LimitRegistry | None
-    _schedule_registry: ScheduleRegistry | None
-    _settings: Settings
+    _core: Core
 
     if TYPE_CHECKING:
 
@@ -87,10 +72,10 @@ class Operations:
         if self.eager:
             raise JobNotFound(f"no job {brief(id)}: eager mode stores no jobs; use the Job that enqueue returned")
         text = id_text(id)
-        rows = self._client.rows([text])
+        rows = self._core.client.rows([text])
         if not rows:
             raise not_found(text)
-        return Job(self._client, text, rows[0])
+        return Job(self._core.client, text, rows[0])
 
     aget = async_variant(get)
 
@@ -118,9 +103,11 @@ class Operations:
         Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
         """
         task = optional_task_name(task)
-        key = self._client.stored_key(key)
-        store = self._callers_store
-        rows = admin.jobs.find(store, admin.jobs.filter_by(status, queue, task, key), limit, id_text(before), self._queues())
+        key = self._core.client.stored_key(key)
+        store = self._core.callers_store
+        rows = admin.jobs.find(
+            store, admin.jobs.filter_by(status, queue, task, key), limit, id_text(before), self._core.declared_queues()
+        )
         since = None if failed_since is None else to_timestamp(failed_since, "failed_since")
         until = None if failed_before is None else to_timestamp(failed_before, "failed_before")
         if search is not None or failing or oldest_first or failed_since or failed_before:  # `find` has validated the rest
@@ -139,17 +126,17 @@ class Operations:
                 wanted,
                 before=id_text(before),
                 now=self.now(),
-                redactor=self._redactor(),
+                redactor=self._core.redactor(),
                 oldest_first=oldest_first,
             )
             rows = list(islice(found, limit))
-        return [Job(self._client, row.id, row) for row in rows]
+        return [Job(self._core.client, row.id, row) for row in rows]
 
     ajobs = async_variant(jobs)
 
     def stats(self) -> admin.Stats:
         """Return job counts by state, queue and task, how long the oldest job has waited, and the workers."""
-        return admin.stats.stats(self._admin_store, self.now())
+        return admin.stats.stats(self._core.admin_store, self.now())
 
     astats = async_variant(stats)
 
@@ -176,35 +163,7 @@ class Operations:
         `max_wait` may be a dict by queue, in which `None` stands for all others: `{None: "5m", "reports": "2h"}`.
         `ignore` omits problems by their `name`, for example `ignore=["fsync"]`. An unknown name raises `ConfigError`.
         """
-        return self._check(max_wait, max_pause, ignore, jobs, long_lived=False)
-
-    def _check(
-        self,
-        max_wait: wait_limits.MaxWait,
-        max_pause: float | timedelta | str | None,
-        ignore: str | Iterable[str],
-        jobs: bool,
-        *,
-        long_lived: bool,
-        redactor: redaction.Redactor | None = None,
-    ) -> list[admin.Problem]:
-        ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
-        pause = None if max_pause is None else to_duration(max_pause, "max_pause")
-        found = admin.check.check(
-            self._admin_store, waits, self.now(), pause, self._schedule_registry, ignored, long_lived=long_lived
-        )
-        if self._hooks.tenant is not None and health_rules.ProblemKind.SCHEDULE not in ignored:
-            found += tenant_problems.paused_for_tenants(self._admin_store, self._hooks.existing_tenants)
-        if check_flag("jobs", jobs):
-            found += admin.check.check_jobs(
-                self._admin_store,
-                self.now(),
-                ignored,
-                tasks=self.tasks,
-                ages=self._settings.ages,
-                redactor=redactor or self._redactor(),
-            )
-        return found
+        return self._core.check(max_wait, max_pause, ignore, jobs, long_lived=False)
 
     acheck = async_variant(check)
 
@@ -213,13 +172,13 @@ class Operations:
 
         Reads every unfinished job and no finished ones.
         """
-        return admin.queues.queues(self._admin_store, self._queues(), self.now())
+        return admin.queues.queues(self._core.admin_store, self._core.declared_queues(), self.now())
 
     aqueues = async_variant(queues)
 
     def workers(self) -> list[WorkerRow]:
         """List the workers registered in the store, oldest first."""
-        return self._admin_store.workers()
+        return self._core.admin_store.workers()
 
     aworkers = async_variant(workers)
 
@@ -239,40 +198,40 @@ class Operations:
         ...     app.quiet_workers("*", wait=True, timeout="10m")
         []
         """
-        self._client.refuse_tenant()
+        self._core.client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     def resume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
-        self._client.refuse_tenant()
+        self._core.client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
         """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
-        self._client.refuse_tenant()
+        self._core.client.refuse_tenant()
         return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
 
     async def aquiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `quiet_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(self._core.client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
 
     async def aresume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `resume_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(self._core.client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
 
     async def astop_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `stop_workers`."""
-        await self._in_thread(self._client.refuse_tenant)
+        await self._in_thread(self._core.client.refuse_tenant)
         return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
 
     def explain(self, id: str | UUID) -> admin.Explanation:
@@ -292,7 +251,7 @@ class Operations:
         ...     app.audit_log()
         []
         """
-        return admin.audit.records(self._admin_store, limit, before, self.now(), id_text(job))
+        return admin.audit.records(self._core.admin_store, limit, before, self.now(), id_text(job))
 
     aaudit_log = async_variant(audit_log)
 
@@ -303,7 +262,7 @@ class Operations:
         ...     app.signal_waits()
         []
         """
-        return admin.signal_waits.longest(self._admin_store, signal, limit)
+        return admin.signal_waits.longest(self._core.admin_store, signal, limit)
 
     asignal_waits = async_variant(signal_waits)
 
@@ -311,8 +270,8 @@ class Operations:
         self, task: TaskOrName | None = None, key: str | None = None, *, limit: int = 100
     ) -> list[admin.LastingKey]:
         """List the unique keys that outlast their jobs and have not expired: all, those of a task, or one."""
-        store, now = self._client.key_store()
-        return admin.keys.held(store, optional_task_name(task), key, limit, now, self._client.tenant())
+        store, now = self._core.client.key_store()
+        return admin.keys.held(store, optional_task_name(task), key, limit, now, self._core.client.tenant())
 
     alasting_keys = async_variant(lasting_keys)
 
@@ -327,10 +286,10 @@ class Operations:
         (True, [])
         """
         check_may_write("releases a key")
-        store, now = self._client.key_store()
-        if not self.eager and (connection := self._client.joined_connection(None)) is not None:
-            store = writes.store_in_transaction(self._client, connection, "release_key")
-        return admin.keys.release(store, task_name(task), scoped_name(self._client.tenant(), "key", key), now)
+        store, now = self._core.client.key_store()
+        if not self.eager and (connection := self._core.client.joined_connection(None)) is not None:
+            store = writes.store_in_transaction(self._core.client, connection, "release_key")
+        return admin.keys.release(store, task_name(task), scoped_name(self._core.client.tenant(), "key", key), now)
 
     arelease_key = async_variant(release_key)
 
@@ -340,7 +299,7 @@ class Operations:
         A keyed limit has one partition for each key that was used recently or has a size of its own. Limits of other apps on
         the same store are included, without their declared sizes.
         """
-        return admin.limits.list_limits(self._admin_store, self._limit_registry, self.now(), idle=None)
+        return admin.limits.list_limits(self._core.admin_store, self._core.limit_registry, self.now(), idle=None)
 
     alimits = async_variant(limits)
 
@@ -360,13 +319,15 @@ class Operations:
         name of the last schedule as `after`.
         """
         task = optional_task_name(task)
-        tenant = self._client.tenant()
+        tenant = self._core.client.tenant()
         wanted = admin.schedules.Selection(task, name, search, after, limit).of_tenant(tenant)
-        read = partial(admin.schedules.schedules, self._whole_store, self._schedule_registry, self.now(), tasks=self.tasks)
+        read = partial(
+            admin.schedules.schedules, self._core.whole_store, self._core.schedule_registry, self.now(), tasks=self.tasks
+        )
         if task is not None and name is not None:
-            wanted = wanted.stored_as(schedule_names.stored_name(self._client, task, name))
-        if tenant is None and self._client.has_tenants():
-            return schedule_names.listed_in_public(self._client, wanted, read, name)
+            wanted = wanted.stored_as(schedule_names.stored_name(self._core.client, task, name))
+        if tenant is None and self._core.client.has_tenants():
+            return schedule_names.listed_in_public(self._core.client, wanted, read, name)
         return read(wanted)
 
     aschedules = async_variant(schedules)
@@ -377,13 +338,13 @@ class Operations:
         Jobs that are already enqueued stay. With a `connection`, or inside `within`, the change is part of your transaction.
         Raises `ConfigError` if there is no such schedule.
         """
-        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.pause, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._core.client, schedule_changes.pause, task, name, connection).apply()
 
     async def apause_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `pause_schedule`."""
-        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.pause, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._core.client, schedule_changes.pause, task, name, connection)
         return await edit.aapply()
 
     def resume_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
@@ -391,13 +352,13 @@ class Operations:
 
         The runs during the pause are not enqueued. Otherwise like `pause_schedule`.
         """
-        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.resume, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._core.client, schedule_changes.resume, task, name, connection).apply()
 
     async def aresume_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `resume_schedule`."""
-        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.resume, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._core.client, schedule_changes.resume, task, name, connection)
         return await edit.aapply()
 
     def delete_schedule(self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None) -> bool:
@@ -405,13 +366,13 @@ class Operations:
 
         Raises `ConfigError` if code declares it. Otherwise like `pause_schedule`.
         """
-        return schedule_edits.ScheduleEdit.named(self._client, schedule_changes.delete, task, name, connection).apply()
+        return schedule_edits.ScheduleEdit.named(self._core.client, schedule_changes.delete, task, name, connection).apply()
 
     async def adelete_schedule(
         self, task: TaskOrName, name: str = "default", *, connection: UserConnection | None = None
     ) -> bool:
         """Async version of `delete_schedule`."""
-        edit = await schedule_edits.ScheduleEdit.anamed(self._client, schedule_changes.delete, task, name, connection)
+        edit = await schedule_edits.ScheduleEdit.anamed(self._core.client, schedule_changes.delete, task, name, connection)
         return await edit.aapply()
 
     def run_schedule(self, task: TaskOrName, name: str | None = None) -> Job[Any]:
@@ -421,20 +382,9 @@ class Operations:
         returned instead, with the schedule's arguments if it is debounced. Raises `ConfigError` unless the schedule is stored
         or this app declares it.
         """
-        return self._run_schedule(task, name)[0]
+        return self._core.run_schedule(task_name(task), name)[0]
 
     arun_schedule = async_variant(run_schedule)
-
-    def _run_schedule(self, task: TaskOrName, name: str | None) -> tuple[Job[Any], bool]:
-        """Return the job, and whether it is a waiting one whose arguments were replaced."""
-        store = None if self.eager else self._whole_store
-        task = task_name(task)
-        name = name and schedule_names.stored_name(self._client, task, name)
-        new = admin.extra_runs.extra_run(
-            store, self._schedule_registry, task, name, self.now(), self.tasks, self._client.tenant()
-        )
-        [job] = self._client.enqueue([new])
-        return job, job.existed and new.replace
 
     def cancel(self, id: str | UUID) -> State:
         """Cancel a job and return its resulting state; see `Job.cancel`."""
@@ -443,19 +393,19 @@ class Operations:
     acancel = async_variant(cancel)
 
     def _handle(self, id: str | UUID) -> Job[Any]:
-        return Job(self._client, id_text(id))
+        return Job(self._core.client, id_text(id))
 
     def signal(
         self, id: str | UUID, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
     ) -> bool:
         """Send a job the value that its `receive(name)` returns, and return whether it is the first; see `Job.signal`."""
-        return self._client.signal(id_text(id), name, value, connection, keep)
+        return self._core.client.signal(id_text(id), name, value, connection, keep)
 
     async def asignal(
         self, id: str | UUID, name: str, value: object = None, *, connection: UserConnection | None = None, keep: bool = False
     ) -> bool:
         """Async version of `signal`, for async connections."""
-        return await self._client.asignal(id_text(id), name, value, connection, keep)
+        return await self._core.client.asignal(id_text(id), name, value, connection, keep)
 
     def retry(
         self,
@@ -493,7 +443,7 @@ class Operations:
 
     def change(self, move: Transition, ids: Sequence[str | UUID]) -> list[Changed]:
         """Cancel, retry or delete these jobs in one transaction. Return the change to each, in the order of `ids`."""
-        return self._client.change(move, admin.jobs.check_ids(ids))
+        return self._core.client.change(move, admin.jobs.check_ids(ids))
 
     achange = async_variant(change)
 
@@ -518,15 +468,15 @@ class Operations:
             self._store_for_changes(),
             move,
             self._callers_filter(where),
-            self._settings.kept,
+            self._core.settings.kept,
             self.now(),
-            self._redactor(),
+            self._core.redactor(),
             tell,
-            self._queues(),
+            self._core.declared_queues(),
             id_text(before),
         )
         if move == Transition.RETRY:
-            admin.followers.warn_of_stranded(self._callers_store, changed)
+            admin.followers.warn_of_stranded(self._core.callers_store, changed)
         return changed
 
     achange_all = async_variant(change_all)
@@ -548,23 +498,25 @@ class Operations:
             self._store_for_changes(),
             changes,
             self._callers_filter(where),
-            self._settings.kept,
+            self._core.settings.kept,
             self.now(),
-            self._redactor(),
+            self._core.redactor(),
             tell,
-            self._queues(),
+            self._core.declared_queues(),
             id_text(before),
         )
 
     aedit_all = async_variant(edit_all)
 
     def _store_for_changes(self) -> Store:
-        return tenant_views.tenant_view(self._client.joined_store() or self._whole_store, self._client.reach())
+        return tenant_views.tenant_view(self._core.client.joined_store() or self._core.whole_store, self._core.client.reach())
 
     def _callers_filter(self, where: admin.Search | Filter) -> admin.Search:
         search = admin.selection.checked(where)
         names = {kind: name for kind in ("key", "sequence") if (name := getattr(search, kind))}
-        return replace(search, **{kind: scoped_name(self._client.visible_tenant(), kind, name) for kind, name in names.items()})
+        return replace(
+            search, **{kind: scoped_name(self._core.client.visible_tenant(), kind, name) for kind, name in names.items()}
+        )
 
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.
@@ -580,7 +532,7 @@ class Operations:
 
         A pause and a resume take effect at once, also in a transaction, so that they can surround its work.
         """
-        admin.queues.pause(self._admin_store, queue, until, by, self.now())
+        admin.queues.pause(self._core.admin_store, queue, until, by, self.now())
         admin.queues.warn(admin.queues.pause_warning(cast("App", self), queue))
 
     apause = async_variant(pause)
@@ -590,7 +542,7 @@ class Operations:
 
         `"*"` ends the pause of all queues, but not those of single ones. Until then, a resumed queue stays paused.
         """
-        was_paused = admin.queues.resume(self._admin_store, queue, self.now())
+        was_paused = admin.queues.resume(self._core.admin_store, queue, self.now())
         admin.queues.warn(admin.queues.resume_warning(cast("App", self), queue))
         return was_paused
 
@@ -606,20 +558,20 @@ class Operations:
         ...     list(app.paused_tasks()), app.resume_task("shop.charge")
         (['shop.charge'], True)
         """
-        admin.queues.pause_task(self._admin_store, name := task_name(task), until, by, self.now())
+        admin.queues.pause_task(self._core.admin_store, name := task_name(task), until, by, self.now())
         admin.queues.warn(admin.queues.task_pause_warning(cast("App", self), name))
 
     apause_task = async_variant(pause_task)
 
     def resume_task(self, task: TaskOrName) -> bool:
         """Resume a task and return whether it was paused."""
-        return admin.queues.resume_task(self._admin_store, task_name(task), self.now())
+        return admin.queues.resume_task(self._core.admin_store, task_name(task), self.now())
 
     aresume_task = async_variant(resume_task)
 
     def paused_tasks(self) -> dict[str, PauseRow]:
         """Return the pause of each paused task, by its name."""
-        return admin.queues.task_pauses(self._admin_store.pauses(), self.now() or self._admin_store.health().now)
+        return admin.queues.task_pauses(self._core.admin_store.pauses(), self.now() or self._core.admin_store.health().now)
 
     apaused_tasks = async_variant(paused_tasks)
 
@@ -648,7 +600,7 @@ class Operations:
         """
         stored = None if key is ... else admin.key_sizes.stored_key(key)
         store = self._store_for_writes("set_limit")
-        _, warning = admin.limits.set_size(store, self._limit_registry, name, size, self.now(), stored, burst)
+        _, warning = admin.limits.set_size(store, self._core.limit_registry, name, size, self.now(), stored, burst)
         admin.queues.warn(warning)
 
     aset_limit = async_variant(set_limit)
@@ -669,16 +621,16 @@ class Operations:
         >>> app.close()
         """
         store = self._store_for_writes("set_limits")
-        admin.queues.warn(admin.limits.set_sizes(store, self._limit_registry, name, sizes, self.now(), burst))
+        admin.queues.warn(admin.limits.set_sizes(store, self._core.limit_registry, name, sizes, self.now(), burst))
 
     aset_limits = async_variant(set_limits)
 
     def _store_for_writes(self, method: str) -> Store:
         """Return the store for an override, which follows the caller's transaction if there is one."""
-        if self.eager or (connection := self._client.joined_connection(None)) is None:
-            return self._admin_store
-        self._client.refuse_tenant()
-        return writes.store_in_transaction(self._client, connection, method)
+        if self.eager or (connection := self._core.client.joined_connection(None)) is None:
+            return self._core.admin_store
+        self._core.client.refuse_tenant()
+        return writes.store_in_transaction(self._core.client, connection, method)
 
     def pause_limit(
         self, name: str, until: datetime | timedelta | float | str | None = None, *, key: object = ..., by: str | None = None
@@ -701,9 +653,9 @@ class Operations:
         ([('"acme"', 'Ada')], True)
         >>> app.close()
         """
-        store = self._admin_store
+        store = self._core.admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        admin.queues.warn(admin.pauses.pause(store, self._limit_registry, name, stored, until, by, self.now()))
+        admin.queues.warn(admin.pauses.pause(store, self._core.limit_registry, name, stored, until, by, self.now()))
 
     apause_limit = async_variant(pause_limit)
 
@@ -713,11 +665,11 @@ class Operations:
         A job that asked for a cooldown keeps its own delay until you call `Job.retry`. A warning in the log names such jobs.
         Raises like `pause_limit`.
         """
-        store = self._admin_store
+        store = self._core.admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        if not admin.pauses.resume(store, self._limit_registry, name, stored, self.now()):
+        if not admin.pauses.resume(store, self._core.limit_registry, name, stored, self.now()):
             return False
-        if warning := admin.pauses.delay_warning(store, self._limit_registry, name, stored, self.now()):
+        if warning := admin.pauses.delay_warning(store, self._core.limit_registry, name, stored, self.now()):
             admin.queues.warn(f"resumed limit {name!r}, but {warning}")
         return True
 
@@ -730,20 +682,20 @@ class Operations:
         own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
         steps. That takes a few seconds per 100,000 jobs. Raises `ConfigError` inside a transaction of the caller.
         """
-        writes.refuse_in_transaction(self._client, "purge")
+        writes.refuse_in_transaction(self._core.client, "purge")
         periods, own = admin.retention.periods(
-            self._admin_store, self._settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._core.admin_store, self._core.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )
-        return admin.jobs.purge(self._admin_store, periods, self.now(), own=own)
+        return admin.jobs.purge(self._core.admin_store, periods, self.now(), own=own)
 
     apurge = async_variant(purge)
 
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
         periods, own = admin.retention.periods(
-            self._admin_store, self._settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._core.admin_store, self._core.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )
-        return admin.retention.prunable(self._admin_store, periods, self.now(), own)
+        return admin.retention.prunable(self._core.admin_store, periods, self.now(), own)
 
     apurgeable = async_variant(purgeable)
 
@@ -753,7 +705,7 @@ class Operations:
         An app does this on first use. Call it to migrate earlier, for example during a deploy. On SQLite and Postgres,
         the call also reads all finished jobs and corrects their counts, which a partial restore can leave wrong.
         """
-        with self._lazy_store.borrow() as store:
+        with self._core.lazy_store.borrow() as store:
             return store.migrate()
 
     amigrate = async_variant(migrate)
@@ -763,27 +715,23 @@ class Operations:
 
         Raises `SchemaMismatch` if a newer Rota has upgraded the tables to a schema that this version cannot use.
         """
-        with self._lazy_store.borrow() as store:
+        with self._core.lazy_store.borrow() as store:
             return store.pending()
 
     apending = async_variant(pending)
 
     def store_exists(self) -> bool:
         """Return whether the store has its tables. Never creates them, unlike other calls."""
-        if self._lazy_store.is_open:
+        if self._core.lazy_store.is_open:
             return True
-        with self._lazy_store.borrow() as store:
+        with self._core.lazy_store.borrow() as store:
             return store.exists()
 
     astore_exists = async_variant(store_exists)
 
     def schema(self) -> list[tuple[str, str]]:
         """Return the name and SQL of each migration that builds the store's tables from scratch. Does not access the store."""
-        return self._lazy_store.unopened().schema()
-
-    def _queues(self) -> set[str]:
-        """Return the queues of the tasks that this app declares."""
-        return {task.options.queue for task in self.tasks.values()}
+        return self._core.lazy_store.unopened().schema()
 
     def history(
         self,
@@ -810,7 +758,7 @@ class Operations:
         [('default', 1)]
         >>> app.close()
         """
-        return admin.history.series(self._admin_store, since, step, queue, optional_task_name(task), self.now())
+        return admin.history.series(self._core.admin_store, since, step, queue, optional_task_name(task), self.now())
 
     ahistory = async_variant(history)
 
@@ -823,33 +771,12 @@ class Operations:
         task: TaskOrName | None = None,
     ) -> list[admin.Summary]:
         """Sum the last `since` seconds by `"task"` or `"queue"`, busiest first. Those without attempts are omitted."""
-        return admin.history.summaries(self._admin_store, by, since, queue, optional_task_name(task), self.now())
+        return admin.history.summaries(self._core.admin_store, by, since, queue, optional_task_name(task), self.now())
 
     ahistory_by = async_variant(history_by)
 
     def history_totals(self) -> list[admin.Total]:
         """Return counters and histograms that only grow, for each queue and task that had an attempt in the last 30 days."""
-        return admin.history.totals(self._admin_store)
+        return admin.history.totals(self._core.admin_store)
 
     ahistory_totals = async_variant(history_totals)
-
-    @property
-    def _admin_store(self) -> Store:
-        """The store for a call that covers all tenants. Raises `ConfigError` if the caller is confined to one."""
-        self._client.refuse_tenant()
-        return self._whole_store
-
-    @property
-    def _callers_store(self) -> Store:
-        """The store in which to find the jobs that exist for the caller."""
-        return tenant_views.tenant_view(self._whole_store, self._client.reach())
-
-    @property
-    def _whole_store(self) -> Store:
-        """Under `fresh_store`, it sees the jobs of the test's open transaction."""
-        if (test := self._client.test_transactions) is not None:
-            test.join_only()
-        return self.store
-
-    def _redactor(self) -> redaction.Redactor:
-        return redaction.Redactor(self.tasks)

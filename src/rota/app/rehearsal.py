@@ -55,7 +55,7 @@ def rehearse(app: Rota, tasks: Sequence[str], report: Callable[[RehearsedJob], o
         rehearsal = _Rehearsal(app, stack)
         for task in dict.fromkeys(tasks) or (None,):
             before = None
-            while rows := app._callers_store.find(Filter(UNFINISHED, task=task), _PAGE, before):
+            while rows := app._core.callers_store.find(Filter(UNFINISHED, task=task), _PAGE, before):
                 before = rows[-1].id
                 for job in filter(None, map(rehearsal.job, rows)):
                     report(job)
@@ -66,7 +66,7 @@ class _Rehearsal:
         self._app = app
         self._tasks = app.tasks  # imports their modules, which may use the store
         self._stack = stack
-        self._in_caller = app._client.joined_connection(None) is not None
+        self._in_caller = app._core.client.joined_connection(None) is not None
         """Only the caller's thread sees the data of its open transaction, as in Django's `TestCase`."""
         for scope in (read_only(app), refusing_in_all_threads(self._refuse), Together.none(), ConnectionScope.none()):
             stack.enter_context(scope)
@@ -78,7 +78,7 @@ class _Rehearsal:
 
     def job(self, row: JobRow) -> RehearsedJob | None:
         """Return `None` for a job that has finished meanwhile."""
-        links = self._app._client.link_store().steps(row.id) if row.claim else []
+        links = self._app._core.client.link_store().steps(row.id) if row.claim else []
         if links:  # a job that has begun since its page was read has got a version
             if (current := self._unfinished(row.id)) is None:
                 return None
@@ -90,7 +90,7 @@ class _Rehearsal:
         return RehearsedJob(row.id, row.task, version, *finding)
 
     def _unfinished(self, id: str) -> JobRow | None:
-        return next((row for row in self._app._callers_store.get([id]) if not row.state.final), None)
+        return next((row for row in self._app._core.callers_store.get([id]) if not row.state.final), None)
 
     def _judge(self, row: JobRow, version: int | None, saved: dict[str, str]) -> Finding:
         if (task := self._tasks.get(row.task)) is None:
@@ -111,7 +111,7 @@ class _Rehearsal:
         if finding.verdict not in (Verdict.OK, Verdict.WARNS):
             return finding
         unread = Unread() if attempt is None else attempt.unread
-        return unread.check(sent_to(self._app._client.link_store(), row.id), saved) or finding
+        return unread.check(sent_to(self._app._core.client.link_store(), row.id), saved) or finding
 
     def _claimed(self, row: JobRow, version: int) -> Claimed:
         """Return the job as its next claim would. A running one is released first, which uses no attempt."""
@@ -135,7 +135,7 @@ class _Rehearsal:
         if self._hangs[task.name] >= _MAX_HANGS:
             return Finding(Verdict.UNJUDGED, f"it was not replayed, because {_MAX_HANGS} other jobs of its task hung")
         self._prepare(task)
-        context, self._attempt = copy_without(self._app._propagator or ()), attempt
+        context, self._attempt = copy_without(self._app._core.propagator or ()), attempt
         if self._in_caller:
             return context.run(attempt.replay, serve_thread="asgiref.sync" in sys.modules)
         thread = self._thread = self._thread or _Thread()
@@ -151,7 +151,7 @@ class _Rehearsal:
 
     def _prepare(self, task: Task[..., Any, Any]) -> None:
         if not self._replayed:
-            self._stack.enter_context(self._app._runtime.inline(lambda _: False))  # steps do not run, so they need none
+            self._stack.enter_context(self._app._core.runtime.inline(lambda _: False))  # steps do not run, so they need none
             self._stack.enter_context(_without_django_signal())
         if task.isolated and task.name not in self._replayed:
             log.warning("%s is isolated, but the rehearsal runs its code outside steps in this process", task.name)

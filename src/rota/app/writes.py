@@ -72,7 +72,7 @@ def _refusal(method: str, connection: object) -> ConfigError:
 
 
 def _defer(client: ClientProtocol, connection: object, method: str, write: Callable[[], object]) -> None:
-    lazy_store, adapter = client.app._lazy_store, any_adapter(connection)
+    lazy_store, adapter = client.app._core.lazy_store, any_adapter(connection)
     adapter.after_commit(DeferredCall(lazy_store.open_for_transaction(), adapter, f"call of {method} had no effect", write))
     lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the write
 
@@ -81,7 +81,7 @@ class _AfterCommit:
     """A view of a store in another database than the transaction's. The writes that it defines wait for the commit."""
 
     def __init__(self, client: ClientProtocol, connection: object, method: str) -> None:
-        self._store = client.app._lazy_store.open_for_transaction()
+        self._store = client.app._core.lazy_store.open_for_transaction()
         self._defer = partial(_defer, client, connection, method)
 
     def __getattr__(self, name: str) -> Any:

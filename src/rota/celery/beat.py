@@ -19,6 +19,7 @@ from celery.beat import ScheduleEntry, Scheduler, SchedulingError
 
 from rota import ConfigError, Cron, Every, Rota, __version__, current_job
 from rota._utils.clock import to_datetime
+from rota.app.app import declare_own_task
 from rota.celery import django_connections
 from rota.celery.values import store_at, values_at
 from rota.model import NewJob
@@ -76,12 +77,12 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
         except Exception as error:  # noqa: BLE001  # the application's code may raise anything
             log.warning("a run of the beat entry %s is left to its job %s: %r", scheduled[0], job.id, error)
 
-    task = rota._own_task(send, name=_TASK, priority=_PRIORITY)
+    task = declare_own_task(rota, send, name=_TASK, priority=_PRIORITY)
     if queue is not None:
         for name, entry in entries.items():
             task.using(queue=queue).schedule(timing_of(celery, name, entry), name)
-    if rota._schedule_registry is not None:
-        rota._schedule_registry.on_run = send_at_once
+    if rota._core.schedule_registry is not None:
+        rota._core.schedule_registry.on_run = send_at_once
 
 
 def _send_once(url: str, job: str, send: Callable[[], None]) -> bool:

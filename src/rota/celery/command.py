@@ -124,7 +124,7 @@ def _on_scratch_store(celery: Any) -> Iterator[None]:
 
 def _keeps_jobs(celery: Any) -> bool:
     with suppress(ConfigError):  # it may not import before the move
-        return (rota := pool.named_app(celery)) is None or bool(rota._settings.kept)
+        return (rota := pool.named_app(celery)) is None or bool(rota._core.settings.kept)
     return True
 
 

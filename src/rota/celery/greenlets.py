@@ -46,7 +46,7 @@ def keeping_lease(worker: Worker) -> Iterator[None]:
     """Renew the worker's lease from a native thread while a task that does not yield blocks the heartbeat."""
     original = import_module("gevent.monkey").get_original
     running = original("_thread", "allocate_lock")()
-    with worker.app._lazy_store.borrow() as shared:
+    with worker.app._core.lazy_store.borrow() as shared:
         store = shared.clone()
     store.close()  # drop the idle connections that it took over: under gevent, each works only in its own thread
 

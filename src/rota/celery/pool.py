@@ -129,7 +129,7 @@ def app_of(celery: Any) -> tuple[str, Rota]:
     plain = Rota(url, max_payload=settings.max_payload)
     if (rota := named_app(celery)) is None:
         return url, plain
-    with rota._lazy_store.borrow() as own, plain._lazy_store.borrow() as brokers:
+    with rota._core.lazy_store.borrow() as own, plain._core.lazy_store.borrow() as brokers:
         if own.url != brokers.url:
             raise ConfigError(
                 f"broker_transport_options['app'] is {settings.app!r}, whose store is {own.url}, "

@@ -16,6 +16,7 @@ import msgspec
 from rota import Rota, StoreError, StoreUnavailable
 from rota._utils.clock import SECOND, UNIX_TIMES, monotonic
 from rota.admin.celery_jobs import retry_key
+from rota.app.app import declare_own_task
 from rota.celery import completion
 from rota.celery.apps import task_named
 from rota.celery.message import Message
@@ -117,7 +118,7 @@ def as_timeout(time_limit: float | None) -> float | None:
 def _call(rota: Rota, task: str, queue: str, priority: int, timeout: float | None, attempts: int) -> NamedTask:
     with _declaring:  # a declared task has its defaults without a read of the store
         if task not in rota.tasks:
-            rota._own_task(_declared_elsewhere, name=task)
+            declare_own_task(rota, _declared_elsewhere, name=task)
     return rota.named(task).using(queue=queue, priority=priority, timeout=as_timeout(timeout), max_attempts=attempts)
 
 

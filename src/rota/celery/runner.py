@@ -34,6 +34,7 @@ from rota import (
 )
 from rota._utils.alarm import raising_after
 from rota.admin.celery_jobs import Ending, leave_notice, refuse_retries, stored_refusals, was_superseded
+from rota.app.app import declare_own_task
 from rota.celery import completion, events, greenlets, publisher, solo, worker_state
 from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
@@ -93,7 +94,7 @@ class Runner:
 
     def declare(self) -> None:
         self.declare_new()
-        self._rota._own_task(self._report_terminated, name=TERMINATED)
+        declare_own_task(self._rota, self._report_terminated, name=TERMINATED)
         self._rota.on_failure(self._report_failure)
         log.addFilter(self._is_news)
 
@@ -156,7 +157,8 @@ class Runner:
         if (per_second := rate(task.rate_limit)) and not self._celery.conf.worker_disable_rate_limits:
             options.setdefault("rate", task.rate_limit if _is_plain(task.rate_limit) else f"{round(per_second * 86400) or 1}/d")
         options |= {"retry": partial(_redelivery, task)} if task.acks_late else {"at_most_once": True}
-        self._rota._own_task(
+        declare_own_task(
+            self._rota,
             run,
             name=task.name,
             queue=self._celery.conf.task_default_queue,

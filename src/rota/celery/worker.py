@@ -117,7 +117,7 @@ def _worker(controller: Any, url: str, rota: Rota, queues: list[str], reporter: 
     (runner := Runner(celery, rota, url, controller.hostname, isolated=isolated)).declare()
     controller.reload = lambda *_, **__: runner.declare_new()  # tests call it after they have declared a task
     beat.declare(celery, rota, url, queues[0] if controller.options.get("beat") else None)
-    rota._lazy_store.loader = pool.loader(controller)
+    rota._core.lazy_store.loader = pool.loader(controller)
     is_solo = checks.pool_name(controller.pool_cls) == "solo"
     most, least = (1, 1) if is_solo else controller.autoscale or (int(controller.concurrency),) * 2
     in_turn = dict.fromkeys(queues, 1) if len(queues) > 1 else queues

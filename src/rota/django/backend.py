@@ -158,7 +158,7 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         found = find_job(self.app, self._state.config, id) if is_id(id) else None
         while found is not None and found[0].superseded_by is not None:
             found = find_job(self.app, self._state.config, found[0].superseded_by)
-        if found is None or not self.app._client.visible([found[0]]):
+        if found is None or not self.app._core.client.visible([found[0]]):
             error = exception("TaskResultDoesNotExist")(result_id)
             error.add_note(
                 "The job was never committed, or has been deleted. Workers delete succeeded jobs after a day, unless "

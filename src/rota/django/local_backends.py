@@ -54,8 +54,8 @@ class ImmediateBackend(_Immediate):  # type: ignore[misc]
         schema = immediate_schema(getattr(task, "job_options", {}).get("metadata") or {})
         function = immediate_tenant(schema)(_with_resources(task))
         with ExitStack() as stack:
-            if alias is not None and alias.app._runtime.resources:
-                stack.enter_context(alias.app._runtime.inline(lambda queue: queue == task.queue_name, needs_loop=False))
+            if alias is not None and alias.app._core.runtime.resources:
+                stack.enter_context(alias.app._core.runtime.inline(lambda queue: queue == task.queue_name, needs_loop=False))
             stack.callback(immediate_call.reset, immediate_call.set((task, function)))
             return _local(task, super().enqueue(task, args, kwargs))
 

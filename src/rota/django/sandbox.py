@@ -72,13 +72,13 @@ def _atomic_blocks(connection: Any) -> list[Any]:
 
 def protect(app: Rota) -> None:
     """Make the app use an in-memory store whenever a test run is active."""
-    if not isinstance(app._lazy_store, _Switch):
-        app._lazy_store = cast(LazyStore, _Switch(app._lazy_store))
+    if not isinstance(app._core.lazy_store, _Switch):
+        app._core.lazy_store = cast(LazyStore, _Switch(app._core.lazy_store))
 
 
 def store_in_use(app: Rota) -> LazyStore:
     """Return the store to which the app's calls go at present."""
-    return app._lazy_store.current() if isinstance(app._lazy_store, _Switch) else app._lazy_store
+    return app._core.lazy_store.current() if isinstance(app._core.lazy_store, _Switch) else app._core.lazy_store
 
 
 def remember_databases() -> None:

@@ -26,8 +26,8 @@ def refuse_tenants(app: Rota) -> None:
 
     Rota does not call `instrument` itself, because that would hide a project's older jobs and keys from its tenants.
     """
-    if app._hooks.tenant is None and any(name.partition(".")[0] == "django_tenants" for name in settings.INSTALLED_APPS):
-        app._hooks.reach = _refuse
+    if app._core.hooks.tenant is None and any(name.partition(".")[0] == "django_tenants" for name in settings.INSTALLED_APPS):
+        app._core.hooks.reach = _refuse
 
 
 def _refuse() -> None:

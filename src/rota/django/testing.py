@@ -40,7 +40,7 @@ def drain(
     app = _app_under_test("drain", alias)
     if isinstance(now, datetime) and timezone.is_naive(now):
         now = timezone.make_aware(now, timezone.get_default_timezone())
-    return list(run_in_test(app._inline_config(queues, now, schedules)))
+    return list(run_in_test(app._core.inline_config(queues, now, schedules)))
 
 
 async def adrain(

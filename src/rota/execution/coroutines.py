@@ -84,7 +84,7 @@ def _job_context(attempt: Attempt) -> Context:
     """Return a copy of the caller's context. If the caller is a coroutine, leave out what refers to its blocked loop."""
     if running_loop() is None:
         return copy_context()
-    context = inherited(attempt.task.client.app._propagator or ())
+    context = inherited(attempt.task.client.app._core.propagator or ())
     context.run(current.set, current.get())
     context.run(waiting_loops.set, waiting_loops.get())
     return context

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, TypeVar
 
 from rota._utils.lazy_modules import LazyModule
+from rota.tasks.app_protocol import App
 from rota.tasks.events import Event
 from rota.tasks.resources.shared_loop import run_sharing_loop
 
@@ -40,6 +41,6 @@ class Host:
         """Called in the thread that creates a worker."""
 
 
-def host_of(app: object) -> Host:
-    host: Host = getattr(app, "_host", None) or Host()
+def host_of(app: App) -> Host:
+    host: Host = app._core.host
     return host

@@ -49,4 +49,4 @@ class Batches(Generic[T]):
                 done.cancel()
 
     async def _in_thread(self, app: Rota, items: list[T]) -> None:
-        await app._client.in_thread(lambda: self._handle(app, items), may_wait=True)
+        await app._core.client.in_thread(lambda: self._handle(app, items), may_wait=True)

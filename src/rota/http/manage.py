@@ -97,7 +97,7 @@ async def health(context: Context) -> Response:
     context.require("monitor")
     context.require_all_jobs("run the health check")
     query = context.query(HealthQuery)
-    check = partial(context.app._check, query.max_wait, None, (), query.jobs, long_lived=False, redactor=context.redactor)
+    check = partial(context.app._core.check, query.max_wait, None, (), query.jobs, long_lived=False, redactor=context.redactor)
     return respond(problems_record(await run_in_threadpool(check)))
 
 
@@ -105,7 +105,7 @@ async def explanation(context: Context) -> Response:
     context.require("monitor")
     context.require_all_jobs("explain a job, which counts and names other jobs")
     job = await context.job("read")
-    found = await run_in_threadpool(context.app._client.explain, job.id, context.redactor)
+    found = await run_in_threadpool(context.app._core.client.explain, job.id, context.redactor)
     return respond({"sentences": found.sentences, "ahead": found.ahead})
 
 
@@ -136,7 +136,7 @@ def _apply(context: Context, change: Change, row: JobRow) -> tuple[Changed, bool
         step = shown.saved_step(change.from_step)
         change = replace(change, from_step=step, shown_step=shown.name(step))
     recorder = Recorder(app.store, context.grant.user, SOURCE, change.transition.value, app.now)
-    bulk = BulkChange(app.store, change, app._settings.kept, app.now, recorder=recorder)
+    bulk = BulkChange(app.store, change, app._core.settings.kept, app.now, recorder=recorder)
     changed = bulk.apply_to_ids([row.id])[0]
     if recorder.error:
         log.warning("the change of job %s is missing from the audit log: %s", row.id, recorder.error)

@@ -17,6 +17,7 @@ from rota._utils.clock import MAX_TIMEOUT, SECOND, machine_now, to_datetime, to_
 from rota._utils.ids import new_id
 from rota._utils.write_guard import check_may_write
 from rota.app import Rota
+from rota.app.app import declare_own_task
 from rota.codec.values import brief
 from rota.errors import ConfigError, DriverMissing, PayloadTooLarge
 from rota.mail.delivery import Delivery
@@ -126,7 +127,7 @@ class Mailer:
         idle: float | timedelta | str = 10.0,
         max_size: int = MAX_SIZE,
     ) -> None:
-        with app._packages.deferred():
+        with app._core.packages.deferred():
             is_taken = name in app.tasks
         if is_taken:
             raise ConfigError(f"the app already has a task named {name}: give this mailer another name with Mailer(…, name=…)")
@@ -145,7 +146,8 @@ class Mailer:
         def deliver(message: RenderedMessage) -> Delivery:
             return self._perform(message)
 
-        self.task: Task[[RenderedMessage], Delivery, Delivery] = app._own_task(
+        self.task: Task[[RenderedMessage], Delivery, Delivery] = declare_own_task(
+            app,
             deliver,
             name=name,
             queue=queue,

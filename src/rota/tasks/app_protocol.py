@@ -3,18 +3,33 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
-from typing import Any, Protocol
+from typing import Any, Protocol, TypeVar
 
 from rota._utils.clock import Clock, Micros
-from rota.rules.settings import Settings
 from rota.stores.base import Store
-from rota.stores.lazy import LazyStore
+from rota.tasks.enqueuer import TaskCore
 from rota.tasks.hooks.registry import Hook, Hooks
 from rota.tasks.limits.registry import LimitRegistry
-from rota.tasks.propagation import ContextPropagator
-from rota.tasks.resources.runtime import Runtime
 from rota.tasks.schedules.registry import Entry, ScheduleRegistry
 from rota.tasks.task import Task
+
+T = TypeVar("T")
+
+
+class AppCore(TaskCore, Protocol):
+    """The part of `rota.app.core.Core` that the layers below it use."""
+
+    @property
+    def limit_registry(self) -> LimitRegistry | None: ...
+    @property
+    def schedule_registry(self) -> ScheduleRegistry | None: ...
+    @property
+    def program(self) -> Callable[[], str]: ...
+    @property
+    def hooks(self) -> Hooks: ...
+    @property
+    def host(self) -> Any: ...
+    async def in_thread(self, call: Callable[[], T], /) -> T: ...
 
 
 class App(Protocol):
@@ -22,32 +37,15 @@ class App(Protocol):
 
     clock: Clock | None
     eager: bool
-    _including_modules: list[str]
-    _task_defaults: Any
 
+    @property
+    def _core(self) -> AppCore: ...
     @property
     def store(self) -> Store: ...
     @property
-    def _lazy_store(self) -> LazyStore: ...
-    @property
     def tasks(self) -> Mapping[str, Task[..., Any, Any]]: ...
     @property
-    def _settings(self) -> Settings: ...
-    @property
     def max_payload(self) -> int: ...
-    @property
-    def _limit_registry(self) -> LimitRegistry | None: ...
-    @property
-    def _schedule_registry(self) -> ScheduleRegistry | None: ...
-    @property
-    def _propagator(self) -> ContextPropagator | None: ...
-    @property
-    def _program(self) -> Callable[[], str]: ...
-    @property
-    def _hooks(self) -> Hooks: ...
-    @property
-    def _runtime(self) -> Runtime: ...
-    def _redactor(self) -> Any: ...
     def _add_hook(self, hook: Hook) -> None: ...
     def _add_schedule(self, entry: Entry) -> None: ...
     def now(self) -> Micros | None: ...

@@ -28,28 +28,35 @@ Batch = tuple[str, Options]
 """The task name and options that all jobs of an `enqueue_many` call share."""
 
 
+class TaskCore(Protocol):
+    """The part of `rota.app.core.Core` that a task reads, or that an isolated process copies from its worker."""
+
+    including_modules: list[str]
+    task_defaults: Any
+
+    @property
+    def settings(self) -> Settings: ...
+    @property
+    def lazy_store(self) -> LazyStore: ...
+    @property
+    def runtime(self) -> Runtime: ...
+    @property
+    def propagator(self) -> ContextPropagator | None: ...
+    def redactor(self) -> Any: ...
+
+
 class TaskApp(Protocol):
-    """The settings of a task's app that the task reads, or that an isolated process copies from its worker."""
+    """The part of `Rota` that a task uses."""
 
     eager: bool
-    _including_modules: list[str]
-    _task_defaults: Any
 
-    def now(self) -> Micros | None: ...
-
+    @property
+    def _core(self) -> TaskCore: ...
     @property
     def tasks(self) -> Mapping[str, Any]: ...
     @property
-    def _settings(self) -> Settings: ...
-    @property
-    def _lazy_store(self) -> LazyStore: ...
-    @property
     def store(self) -> Store: ...
-    @property
-    def _runtime(self) -> Runtime: ...
-    @property
-    def _propagator(self) -> ContextPropagator | None: ...
-    def _redactor(self) -> Any: ...
+    def now(self) -> Micros | None: ...
 
 
 class Enqueuer(Protocol):

@@ -51,13 +51,18 @@ _by_connection: WeakValueDictionary[int, OpenTransaction] = WeakValueDictionary(
 """The open transactions, by the `id` of their connection."""
 
 
+class _Core(Protocol):
+    @property
+    def lazy_store(self) -> LazyStore: ...
+
+
 class App(Protocol):
     """The app of a job that is sent."""
 
     eager: bool
 
     @property
-    def _lazy_store(self) -> LazyStore: ...
+    def _core(self) -> _Core: ...
     @property
     def store(self) -> Store: ...
 
@@ -295,7 +300,7 @@ class OpenTransaction:
 
         Another app, such as an outbox, may have its store in this database although the job's app does not.
         """
-        return self.joins or app.eager or (app._lazy_store.is_open and app.store is self._store)
+        return self.joins or app.eager or (app._core.lazy_store.is_open and app.store is self._store)
 
     def _check_open(self) -> None:
         if not (self.is_open or (self._state is _State.ENDING and _ending.get() is self._ending_mark)):

@@ -62,7 +62,7 @@ class DeclaredStoreReport:
     def _watched(self, method: Callable[..., object], app: Rota, declared_url: str) -> Callable[..., object]:
         @wraps(method)
         def watched(client: Client, *args: object, **kwargs: object) -> object:
-            if client.app is app and not app.eager and _is_declared(app._lazy_store, declared_url):
+            if client.app is app and not app.eager and _is_declared(app._core.lazy_store, declared_url):
                 self._has_enqueued = True
             return method(client, *args, **kwargs)
 

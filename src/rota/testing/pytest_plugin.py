@@ -127,7 +127,7 @@ def rota_app(rota_under_test: Rota, rota_url: str, rota_clock: Clock, request: p
     from rota.testing import fresh_store
 
     with fresh_store(rota_under_test, rota_url, clock=rota_clock) as app:
-        setattr(request.node, _STORE, app._lazy_store)
+        setattr(request.node, _STORE, app._core.lazy_store)
         yield app
 
 

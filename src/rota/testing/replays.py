@@ -32,7 +32,7 @@ def replay_after_each_step(app: Rota) -> Iterator[None]:
     """
     if app.eager:
         raise NotSupported("eager mode runs a job only once, so it cannot replay it: use rota.testing.fresh_store(app)")
-    client = app._client
+    client = app._core.client
     before, client.replays_always = client.replays_always, True
     try:
         yield

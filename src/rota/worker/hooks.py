@@ -62,7 +62,7 @@ class HookThread:
     @property
     def enabled(self) -> bool:
         """Whether the app has any after hook."""
-        return self._app._hooks.has_after
+        return self._app._core.hooks.has_after
 
     @property
     def idle(self) -> bool:
@@ -83,7 +83,7 @@ class HookThread:
 
     def ended(self, attempt: Attempt, completion: Completion) -> bool:
         """Queue the hooks for an attempt whose outcome was recorded. If this returns true, the thread frees its error."""
-        return has_after_hooks(self._app._hooks, attempt, completion.outcome) and self._put((attempt, completion))
+        return has_after_hooks(self._app._core.hooks, attempt, completion.outcome) and self._put((attempt, completion))
 
     def lost(self, jobs: list[Lost] | Notice) -> None:
         """Queue the hooks for attempts whose worker died."""
@@ -129,15 +129,15 @@ class HookThread:
         return self._called_at > 0 and monotonic() - self._called_at > STUCK_AFTER
 
     def _serve(self) -> None:
-        propagator = self._app._propagator
-        with AfterHooks(self._app._hooks, None if propagator is None else propagator.unpack) as after:
+        propagator = self._app._core.propagator
+        with AfterHooks(self._app._core.hooks, None if propagator is None else propagator.unpack) as after:
             while (event := self._queue.get()) is not None and not self._abandoned:
                 self._called_at = monotonic()
                 try:
                     if isinstance(event, list):
                         after.lost(event, self._store)
                     elif isinstance(event, Notice):
-                        after.lost(event.jobs, self._store, event.remaining(self._app._hooks))
+                        after.lost(event.jobs, self._store, event.remaining(self._app._core.hooks))
                     else:
                         after.ended(event[0], event[1].outcome)
                         free_error(event[0])
@@ -147,7 +147,7 @@ class HookThread:
                 self._unfinished.pop()
                 self._called_at = 0.0
                 self._check_caught_up()
-        self._app._hooks.surroundings.thread_ends()
+        self._app._core.hooks.surroundings.thread_ends()
 
     def _check_caught_up(self) -> None:
         """Wake the dispatcher if it waited for the backlog, and log how many outcomes were dropped."""

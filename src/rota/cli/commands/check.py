@@ -91,12 +91,12 @@ def check(
         from rota.cli.alerts.command import run_alerts
 
         run_alerts(
-            ctx, alerts, stores, lambda app: app._check(max_wait, max_pause, ignore, jobs, long_lived=True), STORE_TIMEOUT
+            ctx, alerts, stores, lambda app: app._core.check(max_wait, max_pause, ignore, jobs, long_lived=True), STORE_TIMEOUT
         )
 
     def read(app: Rota) -> _Report:
         found = app.check(max_wait, max_pause, ignore=ignore, jobs=jobs)
-        problems = [replace(each, text=with_program(each.text, app._program())) for each in found]
+        problems = [replace(each, text=with_program(each.text, app._core.program())) for each in found]
         paused = [queue for queue in app.queues() if queue.paused]
         tasks = [] if as_json else list(app.paused_tasks())
         return _Report(problems, paused, tasks, current_time(app), app.store.health().facts)

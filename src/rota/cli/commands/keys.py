@@ -88,10 +88,10 @@ def release(ctx: click.Context, task: str, key: str, as_json: bool) -> None:
     released = app.release_key(task, key)
     shown = shown_unique_key(app.store, redactor_of(app), task, key)
     if released is not None:
-        recorded = shown_unique_key(app.store, app._redactor(), task, key)
+        recorded = shown_unique_key(app.store, app._core.redactor(), task, key)
         [released] = _redacted(app, redactor_of(app), [released])
         audit(app, "release", f"released the key {recorded!r} of task {task!r}", ids=[released.job], jobs=0)
-    row = holder_of(previews(app.store), task, app._client.stored_key(key) or key)
+    row = holder_of(previews(app.store), task, app._core.client.stored_key(key) or key)
     holder = None if row is None else row.id
     if wants_json(ctx, as_json):
         write_json({"released": None if released is None else key_record(released), "unfinished_job": holder})

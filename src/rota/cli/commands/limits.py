@@ -59,7 +59,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         return
     app = open_existing_app(ctx)
     statuses = app.limits()
-    shown = shown_limits(app.store, app._limit_registry, redactor_of(app), statuses[:max_rows])
+    shown = shown_limits(app.store, app._core.limit_registry, redactor_of(app), statuses[:max_rows])
     setters = overrides_by(app.store, shown)
     if as_json:
         records = [
@@ -109,7 +109,7 @@ def set_(ctx: click.Context, name: str, size: str, key: str | None, burst: int |
     if key is not None:
         _set_key_size(app, name, size, key, burst)
         return
-    override, warning = set_size(app.store, app._limit_registry, name, size, app.now(), burst=burst)
+    override, warning = set_size(app.store, app._core.limit_registry, name, size, app.now(), burst=burst)
     with_burst = burst_phrase(burst)
     audit(app, "override", f"set limit {name!r} to {size!r}{with_burst}", subject=limit_subject(name), value=str(override))
     if warning:
@@ -168,8 +168,8 @@ def pause(ctx: click.Context, name: str, key: str | None, seconds: float | None,
     if seconds is not None and until is not None:
         raise click.UsageError("--for and --until cannot be combined: pass only one")
     app = open_existing_app(ctx)
-    store, registry = app.store, app._limit_registry
-    target = pauses.target_of(store, registry, app._redactor(), name, key)
+    store, registry = app.store, app._core.limit_registry
+    target = pauses.target_of(store, registry, app._core.redactor(), name, key)
     warning = pauses.pause(store, registry, name, target.key, until or seconds, current_user(), app.now())
     done = f"paused {target.subject}"
     if until is not None:
@@ -198,8 +198,8 @@ def resume(ctx: click.Context, name: str, key: str | None) -> None:
       rota limits resume api --key acme --app shop.tasks:app
     """
     app = open_existing_app(ctx)
-    store, registry = app.store, app._limit_registry
-    target = pauses.target_of(store, registry, app._redactor(), name, key)
+    store, registry = app.store, app._core.limit_registry
+    target = pauses.target_of(store, registry, app._core.redactor(), name, key)
     if pauses.resume(store, registry, name, target.key, app.now()):
         audit(app, "resume", f"resumed {target.subject}")
         echo(f"resumed {target.subject}")
@@ -212,7 +212,9 @@ def resume(ctx: click.Context, name: str, key: str | None) -> None:
 
 
 def _set_key_size(app: Rota, name: str, size: str | None, key: str, burst: int | None = None) -> None:
-    done, warning = change_key_size(app.store, app._limit_registry, app._redactor(), name, size, key, app.now(), burst)
+    done, warning = change_key_size(
+        app.store, app._core.limit_registry, app._core.redactor(), name, size, key, app.now(), burst
+    )
     if done is not None:
         audit(app, "override", done)
     echo(done or f"key {key} of {name} has no size of its own")
@@ -259,6 +261,6 @@ def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
 
 
 def _limit_field(app: Rota, name: str, field: str) -> str | None:
-    statuses = list_limits(app.store, app._limit_registry, app.now())
+    statuses = list_limits(app.store, app._core.limit_registry, app.now())
     value: str | None = next((getattr(limit, field) for limit in statuses if limit.name == name), None)
     return value

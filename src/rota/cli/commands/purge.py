@@ -70,7 +70,9 @@ def purge(
             _repair(app)  # before counting, which would miss jobs that are absent from the indexes
     # The time and the periods are fixed now, so that the purge deletes no job that becomes old enough after the count.
     began = current_time(app)
-    periods, own = retention.periods(app._admin_store, app._settings.ages, ages(keep) if keep else None, app.tasks, app.now())
+    periods, own = retention.periods(
+        app._core.admin_store, app._core.settings.ages, ages(keep) if keep else None, app.tasks, app.now()
+    )
     counts = retention.prunable(app.store, periods, began, own)
     total = sum(counts.values())
     question = f"Delete {plural(total)} ({format_state_counts(counts)}) from {app.store.url}?"

@@ -243,7 +243,7 @@ def delete(ctx: click.Context, task: str, name: str, removed: bool, as_json: boo
       rota schedules delete shop.tasks.report --removed
     """
     app = open_existing_app(ctx)
-    if not ScheduleEdit.named(app._client, changes.purge if removed else changes.delete, task, name, None).apply():
+    if not ScheduleEdit.named(app._core.client, changes.purge if removed else changes.delete, task, name, None).apply():
         _find(app, task, name)
         raise ConfigError(f"schedule {name!r} of {task} is from code: if the code no longer has it, pass --removed")
     _audit(app, "delete", "deleted", task, name)
@@ -270,7 +270,7 @@ def run(ctx: click.Context, task: str, name: str | None, as_json: bool) -> None:
     app = open_app(ctx)
     if app.url.startswith("memory:"):
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
-    job, replaced = app._run_schedule(task, name)
+    job, replaced = app._core.run_schedule(task, name)
     ran = f"ran {f'schedule {name!r}' if name else 'the schedule'} of task {task!r}"
     if replaced:
         audit(app, "run", f"{ran}, which replaced the arguments of job {job.id}", ids=[job.id])
@@ -295,11 +295,11 @@ def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bo
         raise click.UsageError("a schedule in memory:// would be lost when this command exits: use a persistent store")
     if args or json_args is not None or kwargs is not None:
         given["args"] = encode_untyped(tuple(as_declared(app, task, args, positional)), named, app.max_payload)
-        check_arguments(app._redactor(), task, given["args"])
+        check_arguments(app._core.redactor(), task, given["args"])
     form = ScheduleForm(when=cron if every is None else Every(every).expression, **given)
     if form == ScheduleForm():
         raise click.UsageError("nothing to change: pass new arguments, or an option such as --cron")
-    change = ScheduleEdit.from_form(app._client, task, name, form, new=new)
+    change = ScheduleEdit.from_form(app._core.client, task, name, form, new=new)
     if dry_run:
         stored = change.preview().stored
         assert stored is not None

@@ -141,12 +141,12 @@ def send(
         raise click.UsageError("a job in memory:// would be lost when this command exits: use a persistent store")
     _refuse_file_arguments(args)
     positional = as_declared(app, name, args, positional)
-    check_arguments(app._redactor(), name, encode_untyped(tuple(positional), named, app.max_payload))
+    check_arguments(app._core.redactor(), name, encode_untyped(tuple(positional), named, app.max_payload))
     if source is not None:
         send_rows(ctx, app, name, named, options)
         return
     job = _enqueue(app, name, positional, named, options)
-    replaces = options["replace"] or (job.existed and app._client.defaults(name).replace)
+    replaces = options["replace"] or (job.existed and app._core.client.defaults(name).replace)
     if not job.existed or replaces:
         audit(app, "enqueue", f"{'replaced' if job.existed else 'enqueued'} job {job.id} of task {name!r}", ids=[job.id])
     if job.existed:
@@ -156,7 +156,7 @@ def send(
             if options["key"] is None
             else f"the key {shown_unique_key(app.store, redactor_of(app), name, options['key'])!r}"
         )
-        lasts = options["key_until"] not in (None, "finished", "started") or app._client.defaults(name).key_for is not None
+        lasts = options["key_until"] not in (None, "finished", "started") or app._core.client.defaults(name).key_for is not None
         holder = "an earlier" if lasts else "an unfinished"
         echo(f"rota: {holder} job of {name} has {key}, so {effect}", err=True)
     if not as_json:

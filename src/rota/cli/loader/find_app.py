@@ -34,7 +34,7 @@ def find_app(spec: str, folder: Path) -> Rota:
     else:
         module, attribute = import_by_name(location, attribute, folder, spec)
     app = _resolve_attribute(module, attribute or "app", spec)
-    if (host := vars(app).get("_host")) is not None:  # only a framework's app has one yet
+    if (host := vars(app._core).get("host")) is not None:  # only a framework's app has one yet
         host.load()
     return app
 

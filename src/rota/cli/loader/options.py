@@ -73,9 +73,9 @@ def load_app(ctx: click.Context) -> Rota:
     """Import the app, for a command that needs its code. The app is closed when the command ends."""
     loader = host_loader(ctx) or partial(find_app, *app_spec(ctx))
     app = loader()
-    app._lazy_store.loader = loader
+    app._core.lazy_store.loader = loader
     if ctx.find_root().invoked_subcommand not in _TENANT_COMMANDS:
-        app._client.refuse_tenant()
+        app._core.client.refuse_tenant()
     return _close_on_exit(ctx, app)
 
 

@@ -28,7 +28,7 @@ secrets_option = click.option(
 def redactor_of(app: Rota) -> Redactor:
     """Return the app's redactor, unless the running command or its group was given `--show-secrets`."""
     ctx = click.get_current_context(silent=True)
-    return Unredacted(app.tasks) if ctx is not None and ctx.meta.get(_SHOWN) else app._redactor()
+    return Unredacted(app.tasks) if ctx is not None and ctx.meta.get(_SHOWN) else app._core.redactor()
 
 
 def secrets_of(app: Rota, job: JobRow | NewJob) -> JobSecrets:

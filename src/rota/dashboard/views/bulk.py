@@ -220,7 +220,9 @@ def _change_selected(page: Page, wanted: Change) -> Response:
         if bulk.running:
             message += f" {plural(bulk.running)} will stop when the task function notices."
         message += _advice(bulk.stranded())
-    gone = any(each.after is None or (each.after.final and each.after not in page.app._settings.kept) for each in bulk.done)
+    gone = any(
+        each.after is None or (each.after.final and each.after not in page.app._core.settings.kept) for each in bulk.done
+    )
     target = "jobs" if gone and values.get("from") == "job" else _back(values)
     return page.redirect(target, message, succeeded=bulk.changed == len(ids))
 

@@ -36,9 +36,9 @@ _MAX_IDLE = 1_000
 def index(page: Page, problem: str | None = None) -> Response:
     """Show the limits. With a `problem`, the submitted override form is shown again."""
     listed_at = page.now  # before the pauses are read
-    statuses = list_limits(page.store, page.app._limit_registry, page.app.now(), idle=_MAX_IDLE)
+    statuses = list_limits(page.store, page.app._core.limit_registry, page.app.now(), idle=_MAX_IDLE)
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
-    declared = {} if page.app._limit_registry is None else page.app._limit_registry.declared()
+    declared = {} if page.app._core.limit_registry is None else page.app._core.limit_registry.declared()
     values = page.request.args
     name, key, jobs = values.get("name"), "", None
     if name:
@@ -100,7 +100,7 @@ def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[s
 
 
 def _hidden(page: Page, name: str, partitions: Sequence[LimitStatus | LimitRow]) -> set[str]:
-    return hidden_keys(page.store, page.app._limit_registry, page.site.redactor, name, partitions)
+    return hidden_keys(page.store, page.app._core.limit_registry, page.site.redactor, name, partitions)
 
 
 def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, LimitStatus]]:
@@ -131,7 +131,7 @@ def override(page: Page) -> Response:
         burst = None if not size else _burst(form.get("burst", "").strip())
         if key:
             return _override_key(page, name, size or None, key, burst)
-        stored, warning = set_size(page.store, page.app._limit_registry, name, size, page.app.now(), burst=burst)
+        stored, warning = set_size(page.store, page.app._core.limit_registry, name, size, page.app.now(), burst=burst)
     except ConfigError as error:
         return index(page, str(error))
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}{burst_phrase(burst)}"
@@ -148,7 +148,7 @@ def _burst(text: str) -> int | None:
 
 
 def _override_key(page: Page, name: str, size: str | None, key: str, burst: int | None) -> Response:
-    registry, now = page.app._limit_registry, page.app.now()
+    registry, now = page.app._core.limit_registry, page.app.now()
     done, warning = change_key_size(page.store, registry, page.site.redactor, name, size, key, now, burst)
     if done is not None:
         page.audit("override", done)
@@ -169,7 +169,7 @@ def current_pause(page: Page) -> list[Subject]:
 def pause(page: Page) -> Response:
     name, seconds = page.request.form["name"], forms.integer(page.request.form, "seconds")
     target = _target(page, name)
-    warning = pauses.pause(page.store, page.app._limit_registry, name, target.key, seconds, page.operator, page.app.now())
+    warning = pauses.pause(page.store, page.app._core.limit_registry, name, target.key, seconds, page.operator, page.app.now())
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused {target.subject}{length}")
     if warning := warning or target.warning:
@@ -178,7 +178,7 @@ def pause(page: Page) -> Response:
 
 
 def resume(page: Page) -> Response:
-    name, registry = page.request.form["name"], page.app._limit_registry
+    name, registry = page.request.form["name"], page.app._core.limit_registry
     target = _target(page, name)
     if not pauses.resume(page.store, registry, name, target.key, page.app.now()):
         return page.redirect("limits", f"There was no pause or cooldown of {target.subject}.", succeeded=False)
@@ -189,4 +189,4 @@ def resume(page: Page) -> Response:
 
 def _target(page: Page, name: str) -> pauses.Target:
     typed = page.request.form.get("key", "").strip() or None
-    return pauses.target_of(page.store, page.app._limit_registry, page.site.redactor, name, typed)
+    return pauses.target_of(page.store, page.app._core.limit_registry, page.site.redactor, name, typed)

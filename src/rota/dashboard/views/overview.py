@@ -79,7 +79,7 @@ def problems_of(page: Page) -> list[Problem]:
         page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks, redactor=site.redactor
     )
     problems += check.check(
-        page.store, site.max_wait, app.now(), site.max_pause, app._schedule_registry, site.ignore, counts=page.counts
+        page.store, site.max_wait, app.now(), site.max_pause, app._core.schedule_registry, site.ignore, counts=page.counts
     )
     return [replace(each, text=with_program(each.text, page.program)) for each in most_severe_first(problems)]
 

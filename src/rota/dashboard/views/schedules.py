@@ -136,7 +136,7 @@ def save(page: Page) -> Response:
         entered = _form_of(values, None if new else _find(page, values))
         if entered.args is not None:
             check_arguments(page.site.redactor, task, entered.args)
-        change = ScheduleEdit.from_form(page.app._client, task, name, entered, new=new, check=check)
+        change = ScheduleEdit.from_form(page.app._core.client, task, name, entered, new=new, check=check)
         if "preview" in values and (stored := change.preview().stored) is not None:
             return _render_form(page, values, preview=_preview(stored, page.now))
         is_changed = change.apply()
@@ -181,7 +181,7 @@ def delete(page: Page) -> Response:
 
 def run(page: Page) -> Response:
     task, name = page.request.form["task"], page.request.form["name"]
-    job, replaced = page.app._run_schedule(task, name)
+    job, replaced = page.app._core.run_schedule(task, name)
     if replaced:
         page.audit("run", f"ran schedule {name!r} of task {task!r}, which replaced the arguments of job {job.id}", ids=[job.id])
         return page.redirect(f"jobs/{job.id}", "Replaced the arguments of this waiting job, which has the schedule's key.")

@@ -112,7 +112,7 @@ def _row(page: Page) -> StoreRow:
         waiting=sum(queue.waiting for queue in queues),
         oldest_wait=None if since is None else page.now - since,
         workers=len(page.live_workers),
-        per_minute=sum(queue.per_minute for queue in queues) if page.has_history and page.app._settings.history else None,
+        per_minute=sum(queue.per_minute for queue in queues) if page.has_history and page.app._core.settings.history else None,
     )
 
 

@@ -372,10 +372,10 @@ def _perform(
             load_hooks(task, source.hooks)
         if multiprocessing.get_start_method(allow_none=True) is None:
             multiprocessing.set_start_method(start_method, force=True)
-        _runtimes.add(task.client.app._runtime)
-        context = inherited(task.client.app._propagator or ())
+        _runtimes.add(task.client.app._core.runtime)
+        context = inherited(task.client.app._core.propagator or ())
         copied = context[mutable]
-        context.run(stack.enter_context, task.client.app._runtime.inline(lambda queue: queue == job.queue))
+        context.run(stack.enter_context, task.client.app._core.runtime.inline(lambda queue: queue == job.queue))
         context.run(mutable.set, copied)  # as in a worker, not as in an inline run
     except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
         send("raised", job.id, describe_error(error))

@@ -52,10 +52,10 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     """Describe the task and the current configuration of its app."""
     app = task.client.app
     hooks = [hook.location for hook in task.hooks.before_hooks(task.name)]
-    resources = [resource.module for resource in app._runtime.resources]
-    store = app._lazy_store.export()
-    loader, includers = app._lazy_store.loader, app._including_modules
-    exported = task_defaults.export(app._task_defaults)
+    resources = [resource.module for resource in app._core.runtime.resources]
+    store = app._core.lazy_store.export()
+    loader, includers = app._core.lazy_store.loader, app._core.including_modules
+    exported = task_defaults.export(app._core.task_defaults)
     return TaskSource(
         task.__module__, task.__qualname__, task.name, hooks, loader, store, app.eager, resources, includers, exported
     )
@@ -78,18 +78,18 @@ def load_task(source: TaskSource) -> Task[..., Any, Any]:
     for module in source.resources:
         importlib.import_module(module)
     app = task.client.app
-    if app._lazy_store.url != source.store[0] or app._lazy_store.export() != source.store:
-        app._lazy_store.adopt(*source.store)
+    if app._core.lazy_store.url != source.store[0] or app._core.lazy_store.export() != source.store:
+        app._core.lazy_store.adopt(*source.store)
     app.eager = source.eager
     return task
 
 
 def _adopt_defaults(app: Any, exported: Mapping[str, bytes]) -> None:
     """Give the worker's defaults to a blueprint's tasks, which this process may have loaded with another app or none."""
-    if (adopted := task_defaults.adopt(exported, app._task_defaults)) is not app._task_defaults:
+    if (adopted := task_defaults.adopt(exported, app._core.task_defaults)) is not app._core.task_defaults:
         for task in app.tasks.values():
             task._apply_defaults(adopted)
-        app._task_defaults = adopted
+        app._core.task_defaults = adopted
 
 
 def _find(module: str, qualname: str, name: str, store: tuple[str, bytes | None]) -> Task[..., Any, Any]:
@@ -105,7 +105,7 @@ def _find(module: str, qualname: str, name: str, store: tuple[str, bytes | None]
     tasks = [found] if isinstance(found, Task) else []
     tasks += (task for value in list(vars(imported).values()) for task in _tasks_in(value) if task.name == name)
     if tasks:
-        return next((task for task in tasks if task.client.app._lazy_store.export() == store), tasks[0])
+        return next((task for task in tasks if task.client.app._core.lazy_store.export() == store), tasks[0])
     raise ConfigError(
         f"task {name} is isolated, but its own process finds no such task in module {module}: define it at the top"
     )

@@ -128,7 +128,7 @@ class Delay:
         if (is_retry or is_first) and waited >= _EXPLAIN_AFTER and self._explained != (position, is_retry):
             self._explained = position, is_retry
             what = f"waits for item {position + 1} (job {job.id})" if is_retry else "has no result yet"
-            sentences = job._client.explain(job.id, self._task.client.app._redactor()).sentences
+            sentences = job._client.explain(job.id, self._task.client.app._core.redactor()).sentences
             log.warning("%s.map %s. %s", self._task.name, what, " ".join(sentences))
 
 

@@ -181,7 +181,7 @@ def _filter_jobs(
         if uncertain := uncertain_matches(compared):
             raise NotSupported("\n".join(describe_uncertain(expected, uncertain)))
         matches = [row for row, differences in compared if not differences]
-    return [Job(app._client, row.id, row) for row in matches]
+    return [Job(app._core.client, row.id, row) for row in matches]
 
 
 def _contains(

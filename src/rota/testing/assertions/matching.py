@@ -118,13 +118,13 @@ class Expected:
         options = self.options
         if self.given.isdisjoint(("key", "sequence")):
             return self
-        tenant = self.app._client.visible_tenant(named_tenant(options))
+        tenant = self.app._core.client.visible_tenant(named_tenant(options))
         key = options.key and scoped_name(tenant, "key", options.key)
         sequence = options.sequence and scoped_name(tenant, "sequence", options.sequence)
         return dataclasses.replace(self, options=structs.replace(options, key=key, sequence=sequence))
 
     async def aof_caller(self) -> Expected:
-        client = self.app._client
+        client = self.app._core.client
         return await client.as_caller(self.of_caller) if client.may_have_tenants() else self
 
     @property
@@ -290,7 +290,7 @@ def _payload(app: Rota, task: str, args: tuple[Any, ...], kwargs: Mapping[str, A
     signature = None if (known := app.tasks.get(task)) is None else known.signature
     if known is not None:
         args, kwargs = _complete_call(known, args, kwargs)
-    if job := job_with_outputs(app._client, task, (args, kwargs), Options(), signature):
+    if job := job_with_outputs(app._core.client, task, (args, kwargs), Options(), signature):
         return job.args, job.after
     return (encode_untyped if signature is None else signature.encode)(args, kwargs, app.max_payload), ()
 

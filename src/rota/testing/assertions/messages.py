@@ -33,7 +33,7 @@ def expect_one(expected: Expected, same: list[JobRow], others: list[JobRow], pen
     compared = [(row, expected.differences(row)) for row in same]
     if matches := [row for row, differences in compared if not differences]:
         row = ([each for each in matches if expected.is_whole_call_of(each)] or matches)[-1]
-        return Job(expected.app._client, row.id, row)
+        return Job(expected.app._core.client, row.id, row)
     lines = [f"no such job was enqueued: {expected}"]
     if same:
         lines.append(f"this task has {plural(len(same))}:")

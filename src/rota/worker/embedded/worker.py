@@ -234,7 +234,7 @@ class EmbeddedWorker(Generic[AppT]):
             )
 
     def _inherited(self) -> Context:
-        return inherited(self.app._propagator or ())
+        return inherited(self.app._core.propagator or ())
 
     def _begin(self, context: Context, borrowed: EventLoop | None = None) -> None:
         if (restarter := self._restarter) is not None and restarter.dismissed:
@@ -254,9 +254,9 @@ class EmbeddedWorker(Generic[AppT]):
         if self.app.eager and (borrowed is None or self._environment is not None):
             return
         self._abort.clear()
-        environment = self._environment = self.app._runtime.acquire(borrowed)
+        environment = self._environment = self.app._core.runtime.acquire(borrowed)
         environment.inherit(context)
-        environment.on_thread_end = self.app._hooks.surroundings.thread_ends
+        environment.on_thread_end = self.app._core.hooks.surroundings.thread_ends
         environment.on_end.append(self._loop_ends)
         try:
             choice = choose_queues(self._options["queues"], self._options["exclude_queues"])
@@ -282,10 +282,10 @@ class EmbeddedWorker(Generic[AppT]):
             worker._use_environment(environment)
             return worker
 
-        if not self.app._lazy_store.is_open:
+        if not self.app._core.lazy_store.is_open:
             # Validate the URL and import the driver in this thread: a fork during another thread's import would leave
             # the child permanently without that module.
-            self.app._lazy_store.unopened()
+            self.app._core.lazy_store.unopened()
         return Restarter(self.app, make)
 
     def _renew(self) -> None:
@@ -326,7 +326,7 @@ class EmbeddedWorker(Generic[AppT]):
     def _release(self, environment: Environment | None) -> None:
         if environment is not None:
             environment.on_end.remove(self._loop_ends)
-            self.app._runtime.release(environment)
+            self.app._core.runtime.release(environment)
 
     def _loop_ends(self) -> None:
         """Stop claiming, because the resources are about to close with the program's loop."""

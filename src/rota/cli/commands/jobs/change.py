@@ -183,7 +183,7 @@ def _retry_one(
 
 
 def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> JobRow:
-    task, redactor = app.tasks.get(job.task), app._redactor()
+    task, redactor = app.tasks.get(job.task), app._core.redactor()
     texts = {field.name: field.text for field in fields_of_job(job, task, redactor)}
     if task is None and (unknown := values.keys() - texts.keys()):
         raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
@@ -310,7 +310,7 @@ def _check_not_paged(ctx: click.Context, app: Rota, search: Search) -> None:
         return
     page = parent.params
     before = page["before"] and resolve_id(app, page["before"])
-    matches = partial(all_matches, previews(app._callers_store), search, now=app.now(), redactor=redactor_of(app))
+    matches = partial(all_matches, previews(app._core.callers_store), search, now=app.now(), redactor=redactor_of(app))
     listed = len(list(islice(matches(before=before, oldest_first=page["oldest_first"]), page["limit"])))
     if len(list(islice(matches(), listed + 1))) > listed:
         raise click.UsageError(
@@ -337,14 +337,14 @@ def _report(app: Rota, bulk: BulkChange, results: list[Changed], as_json: bool) 
     if as_json:
         print_json(results)
     else:
-        causes = cancelled_again(app._callers_store, results)
+        causes = cancelled_again(app._core.callers_store, results)
         for each in results:
             echo(f"{each.id}  {_describe_result(transition, each, causes.get(each.id))}", err=_refused(transition, each))
     report_side_effects(app, bulk, as_json)
 
 
 def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool) -> None:
-    transition, rows = change.transition, previews(app._callers_store).get([id for id in ids if is_id(id)])
+    transition, rows = change.transition, previews(app._core.callers_store).get([id for id in ids if is_id(id)])
     states = {row.id: row.state for row in rows}
     allowed = {row.id: row for row in rows if can_change(transition, row)}
     for id in show_effects(app, change, list(allowed.values())).refused:

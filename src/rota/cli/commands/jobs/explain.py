@@ -39,7 +39,7 @@ def explain(ctx: click.Context, id: str, as_json: bool) -> None:
       rota jobs explain 9f3a61 --app shop.tasks:app --json
     """
     app = open_existing_app(ctx)
-    explanation = app._client.explain(resolve_id(app, id), redactor_of(app))
+    explanation = app._core.client.explain(resolve_id(app, id), redactor_of(app))
     if explanation.task not in app.tasks and _depends_on_code(explanation):
         explanation = replace(explanation, sentences=[*explanation.sentences, _APP_HINT])
     if as_json:

@@ -53,7 +53,7 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
     """
     filters, app = given_filters(ctx), open_existing_app(ctx)
     search = search_of(app, filters | {"failing": True})
-    rows = all_matches(previews(app._callers_store), search, now=app.now(), redactor=redactor_of(app))
+    rows = all_matches(previews(app._core.callers_store), search, now=app.now(), redactor=redactor_of(app))
     groups = groups_among(app.store, rows, redactor_of(app), fold=folds(search) and not every_message)
     if as_json:
         names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id", "messages")

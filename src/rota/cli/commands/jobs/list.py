@@ -146,11 +146,11 @@ def jobs(
         return
     app = open_existing_app(ctx)
     store, before = (
-        app._callers_store if as_json or as_csv else previews(app._callers_store),
+        app._core.callers_store if as_json or as_csv else previews(app._core.callers_store),
         before and resolve_id(app, before),
     )
-    which = filter_by(filters["status"] or None, filters["queue"], filters["task"], app._client.stored_key(filters["key"]))
-    rows = find(store, which, limit, None if next_first else before, app._queues())
+    which = filter_by(filters["status"] or None, filters["queue"], filters["task"], app._core.client.stored_key(filters["key"]))
+    rows = find(store, which, limit, None if next_first else before, app._core.declared_queues())
     if not next_first and (needs_search(filters) or oldest_first):
         wanted = search_of(app, filters)
         found = all_matches(store, wanted, before=before, now=app.now(), redactor=redactor_of(app), oldest_first=oldest_first)
@@ -254,7 +254,7 @@ def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
     if others := [name.replace("_", "-") for name, value in filters.items() if value and name != "awaiting_signal"]:
         raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
     app = open_existing_app(ctx)
-    waits = all_waits(app._admin_store).where(queue, task)
+    waits = all_waits(app._core.admin_store).where(queue, task)
     summary, now = shown_summary(app.store, redactor_of(app), waits, signal_name), current_time(app)
     if as_json:
         write_json({"signals": [_group_record(group) for group in summary.groups], "total": summary.jobs})
@@ -335,7 +335,9 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     refusal = retry_refusals(app.store, [row], now).get(row.id)
     if is_replaced(app.store, row):
         refusal = "a later call with its key has newer arguments"
-    advice = f"cannot be retried: {refusal}" if refusal else f"{with_program(retry, app._program())}  (after fixing the cause)"
+    advice = (
+        f"cannot be retried: {refusal}" if refusal else f"{with_program(retry, app._core.program())}  (after fixing the cause)"
+    )
     _print_job(shown, marks.warnings, names, now, advice, secrets.parameters())
     if lasting is not None:
         _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")

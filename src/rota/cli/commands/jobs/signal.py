@@ -49,7 +49,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     stopped = state.final and state is not State.SUCCEEDED
     if stopped and not keep:
         raise MoveRefused(f"job {id} has finished ({state}): pass --keep to keep the signal for its retry")
-    check_value(app._redactor(), name, value)
+    check_value(app._core.redactor(), name, value)
     check = check_signal(app.store, id, name, value).without(shown.secrets)
     if check.mismatch and not force:
         sent = late = False
@@ -103,7 +103,7 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
     job = app.get(id)
     shown = shown_steps(app, job.row)
     name = shown.true_name(name)
-    check_value(app._redactor(), name, value)
+    check_value(app._core.redactor(), name, value)
     check = check_message(app.store, id, name, value, message_id).without(shown.secrets)
     refused = check.mismatch is not None and not force
     if added := not refused and job.post(name, raw, message_id):

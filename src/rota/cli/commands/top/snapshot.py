@@ -78,9 +78,9 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
     now = current_time(app)
     unfinished, workers, pauses = unfinished_by_queue(store, now), store.workers(), store.pauses()
     throughput = store.flow(int(window * SECOND), app.now())
-    known = app._queues()
+    known = app._core.declared_queues()
     in_flight = _in_flight(unfinished)
-    limits = list_limits(app.store, app._limit_registry, app.now(), stored=holding_partitions(app.store))
+    limits = list_limits(app.store, app._core.limit_registry, app.now(), stored=holding_partitions(app.store))
     holding = sorted((limit for limit in limits if limit.held), key=lambda limit: (-limit.held, limit.name, limit.key))
     return Snapshot(
         store=store.url,
@@ -97,7 +97,7 @@ def take_snapshot(app: Rota, window: float) -> Snapshot:
         worker_rates={row.id: _rates([each for each in throughput if each.worker == row.id], window) for row in workers},
         in_flight=in_flight,
         load=running_jobs(store).slots(in_flight) if in_flight else {},
-        limits=shown_limits(store, app._limit_registry, redactor_of(app), holding),
+        limits=shown_limits(store, app._core.limit_registry, redactor_of(app), holding),
         failures=shown_jobs(app, previews(store).latest(State.FAILED, _FAILURES)),
         took=monotonic() - started,
     )

@@ -160,7 +160,7 @@ def _project_directory() -> Path:
 
 def _refuse_tenant(alias: str) -> None:
     if active_tenants():
-        get_alias(alias).app._client.refuse_tenant()
+        get_alias(alias).app._core.client.refuse_tenant()
 
 
 def _prepare_worker(alias: str, concurrency: int) -> None:
