@@ -1,4 +1,4 @@
-"""What every test may ask for: a real server, a fresh store of each kind, and nothing left over afterwards."""
+"""Shared fixtures: real servers, a fresh store of each kind, and a check for leaked threads, files and connections."""
 
 from __future__ import annotations
 
@@ -248,7 +248,7 @@ def no_leaks() -> Iterator[None]:
     left = [
         *(f"the thread {thread.name!r}" for thread in _gone_soon(threads)),
         *(f"the open file {path}" for path in sorted(_files().values()) if path not in files.values()),
-        *(f"the connection {said!r}" for said in _disconnected_soon(clients)),
+        *(f"the connection {activity!r}" for activity in _disconnected_soon(clients)),
     ]
     if left:
         pytest.fail("this test left behind " + ", ".join(left), pytrace=False)
@@ -274,7 +274,7 @@ def _gone_soon(before: set[threading.Thread]) -> list[threading.Thread]:
 
 
 def _files() -> dict[str, str]:
-    """The SQLite files that this process holds open, by descriptor, where the system tells."""
+    """The SQLite files that this process holds open, by descriptor, where the system lists them."""
     held = {}
     folder = "/proc/self/fd"
     for descriptor in os.listdir(folder) if Path(folder).exists() else ():  # noqa: PTH208  # paths take thrice as long
@@ -290,7 +290,7 @@ def _files() -> dict[str, str]:
 def _clients() -> dict[tuple[int, int], str]:
     """Who is connected to which server, by numbers."""
     running = [(id(server), server) for server in _watched if server.running]
-    return {(which, client): said for which, server in running for client, said in server.clients().items()}
+    return {(which, client): activity for which, server in running for client, activity in server.clients().items()}
 
 
 def _disconnected_soon(before: dict[tuple[int, int], str]) -> list[str]:
@@ -298,7 +298,7 @@ def _disconnected_soon(before: dict[tuple[int, int], str]) -> list[str]:
     end = monotonic() + MAX_LINGER
     pause = threading.Event()
     while True:
-        left = [said for client, said in _clients().items() if client not in before]
+        left = [activity for client, activity in _clients().items() if client not in before]
         if not left or monotonic() > end:
             return left
         pause.wait(0.001)

@@ -1,4 +1,4 @@
-"""The default retries, in the scenario that they come from: five jobs, run at chosen times, print an exact transcript."""
+"""The default retry policy: five jobs, run at chosen times, print an exact transcript."""
 
 from __future__ import annotations
 

@@ -41,7 +41,7 @@ NEAR_THE_INTERPRETER = (
 """The tests of tasks that depend on how Python treats annotations and orders coroutines."""
 
 
-def test_tasks_and_the_codec_work(tmp_path: Path) -> None:
+def test_the_tests_of_tasks_and_the_codec_pass_on_the_newest_python(tmp_path: Path) -> None:
     base = conda_forge.installed(ROOT / ".python" / "newest", "python >=3.14", "check the network") / "bin" / "python"
     python = tmp_path / "venv" / "bin" / "python"
     subprocess.run([*UV, "venv", "--python", base, tmp_path / "venv"], check=True)

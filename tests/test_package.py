@@ -46,7 +46,7 @@ def test_a_release_links_to_its_tag_in_its_repository(tmp_path: Path) -> None:
     assert {f"Source, {REPOSITORY}", f"Documentation, {manual}"} <= set(metadata.get_all("Project-URL"))
 
 
-def test_another_build_has_neither_relative_links_nor_an_address(tmp_path: Path) -> None:
+def test_a_build_that_is_not_a_release_has_no_relative_links_or_project_urls(tmp_path: Path) -> None:
     metadata = build(tmp_path, "--wheel", GITHUB_REPOSITORY="someone/an-application")
     assert "Rota is released under the MIT license." in metadata.get_payload()
     assert TARGET.findall(metadata.get_payload()) == []

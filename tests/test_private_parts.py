@@ -1,4 +1,4 @@
-"""A private part of Python or of an optional library has gone: Rota does without it, or names it."""
+"""When a private API of Python or of an optional library is missing, Rota works without it or names it in an error."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ PAGERDUTY = "pagerduty://key@token"
         ("Python", "weakref", "_registry", _disown_finalizers),
     ],
 )
-def test_a_missing_part_is_named(library: str, module: str, part: str, use: Any) -> None:
+def test_a_missing_private_api_is_named_in_the_error(library: str, module: str, part: str, use: Any) -> None:
     with pytest.MonkeyPatch.context() as patch:
         rename(patch, part, module)
         with pytest.raises(ConfigError, match=rf"{library} \d.*\.{part}, .*install a newer Rota"):
@@ -44,7 +44,7 @@ def test_a_missing_part_is_named(library: str, module: str, part: str, use: Any)
         assert not Target("json://localhost", 1).is_pager
 
 
-def test_a_part_is_named_without_the_metadata_of_its_package(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_private_api_is_named_even_without_the_metadata_of_its_package(monkeypatch: pytest.MonkeyPatch) -> None:
     def version(name: str) -> str:
         raise PackageNotFoundError(name)
 
@@ -61,7 +61,7 @@ def test_a_pager_is_recognised_by_its_scheme() -> None:
         NotifyPagerDuty.__name__ = name
 
 
-def test_job_logs_do_without_the_handler_of_loguru(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_log_capture_skips_loguru_if_its_private_handler_is_missing(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delattr("loguru._handler.Handler.emit")
     monkeypatch.setattr(capture, "_next_emit", None)
     capture._capture_loguru()

@@ -19,21 +19,21 @@ WRONG = {number for number, line in enumerate((HERE / "wrong.py").read_text().sp
 def mypy() -> set[tuple[str, int]]:
     """The file and the line of all that mypy finds wrong."""
     command = [sys.executable, "-m", "mypy", "--strict", "--no-error-summary", *FILES]
-    said = subprocess.run(command, cwd=HERE.parent.parent, capture_output=True, text=True, check=False)
-    assert not said.stderr, said.stderr
-    return {(name, int(line)) for name, line in re.findall(r"typed/(\w+\.py):(\d+): error:", said.stdout)}
+    done = subprocess.run(command, cwd=HERE.parent.parent, capture_output=True, text=True, check=False)
+    assert not done.stderr, done.stderr
+    return {(name, int(line)) for name, line in re.findall(r"typed/(\w+\.py):(\d+): error:", done.stdout)}
 
 
 def pyright() -> set[tuple[str, int]]:
     """The file and the line of all that pyright finds wrong."""
     command = [sys.executable, "-m", "pyright", "--outputjson", "--pythonpath", sys.executable, *FILES]
-    said = subprocess.run(command, cwd=HERE.parent.parent, capture_output=True, text=True, check=False)
-    found = json.loads(said.stdout)["generalDiagnostics"]
+    done = subprocess.run(command, cwd=HERE.parent.parent, capture_output=True, text=True, check=False)
+    found = json.loads(done.stdout)["generalDiagnostics"]
     return {(Path(one["file"]).name, one["range"]["start"]["line"] + 1) for one in found if one["severity"] == "error"}
 
 
 @pytest.mark.parametrize("checker", [mypy, pyright])
 @pytest.mark.slow
-def test_each_wrong_call_is_an_error_and_no_right_one(checker: Callable[[], set[tuple[str, int]]]) -> None:
+def test_the_type_checker_reports_exactly_the_wrong_calls(checker: Callable[[], set[tuple[str, int]]]) -> None:
     assert WRONG
     assert checker() == {("wrong.py", line) for line in WRONG}

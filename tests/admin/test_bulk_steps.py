@@ -9,7 +9,7 @@ def step(app, action):
     return change_matching(app.store, action, Search(), app._settings.kept, began=count_jobs(app.store, Search()).began)
 
 
-def test_a_step_takes_an_edit(memory):
+def test_a_step_applies_an_edit(memory):
     job = memory.send("shop.greet")
     assert (step(memory, Edit(priority=5)).changed, memory.store.get([job.id])[0].priority) == (1, 5)
 

@@ -1,4 +1,4 @@
-"""A held job's place in line, and what it costs to find it."""
+"""A held job's position in its partition, and the cost of finding it."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def held(app: Rota, count: int, **options: Any) -> list[Job[Any]]:
 
 
 @pytest.mark.all_stores
-def test_a_held_job_counts_those_of_its_key_that_come_before_it(clocked: Rota) -> None:
+def test_explain_counts_the_held_jobs_ahead_with_the_same_key(clocked: Rota) -> None:
     call = clocked.task(lambda customer: None, name="call", rate=Limit("1/s", key=lambda customer: customer))
     _, second, third, _, other = (call.enqueue(customer) for customer in "aaabb")
     clocked.drain()
@@ -35,7 +35,7 @@ def test_a_held_job_counts_those_of_its_key_that_come_before_it(clocked: Rota) -
     assert "2 jobs are ahead of it: about 3 s at 1/s." in third.explain().sentences
 
 
-def test_only_the_first_held_job_is_told_of_the_next_start(clocked: Rota, clock: Clock) -> None:
+def test_only_the_first_held_job_reports_the_next_start_time(clocked: Rota, clock: Clock) -> None:
     first, last = held(clocked, 2)
     assert ["for another 333 ms" in str(job.explain()) for job in (first, last)] == [True, False]
     clock.forward(1)
@@ -47,24 +47,24 @@ def test_only_the_first_held_job_is_told_of_the_next_start(clocked: Rota, clock:
     [{"concurrency": 5}, {"rate": Limit("3/s", cost=lambda number: 1)}, {"expires": 0.5}],
     ids=["another limit", "costs", "expiry"],
 )
-def test_no_time_is_given_where_it_would_be_a_guess(clocked: Rota, options: dict[str, Any]) -> None:
+def test_no_wait_is_estimated_with_another_limit_costs_or_an_expiry(clocked: Rota, options: dict[str, Any]) -> None:
     assert "2 jobs are ahead of it." in held(clocked, 3, **options)[-1].explain().sentences
 
 
-def test_no_time_is_given_during_a_pause(clocked: Rota) -> None:
+def test_no_wait_is_estimated_during_a_pause(clocked: Rota) -> None:
     last = held(clocked, 3)[-1]
     clocked.pause_task("call")
     assert "2 jobs are ahead of it." in last.explain().sentences
 
 
-def test_no_time_is_given_behind_jobs_of_another_queue(clocked: Rota) -> None:
+def test_no_wait_is_estimated_behind_jobs_of_another_queue(clocked: Rota) -> None:
     held(clocked, 2)
     last = clocked.tasks["call"].using(queue="other").enqueue(3)
     clocked.drain()
     assert "2 jobs are ahead of it." in last.explain().sentences
 
 
-def test_a_cooldown_saves_up_only_the_burst(clocked: Rota) -> None:
+def test_the_wait_estimate_after_a_cooldown_allows_for_only_one_burst(clocked: Rota) -> None:
     @clocked.task(rate=Limit("1/m", burst=3))
     def call(number: int) -> None:
         raise Snooze(300, limit=True)
@@ -92,7 +92,7 @@ def test_the_count_stops_at_its_cap(clocked: Rota, monkeypatch: pytest.MonkeyPat
     assert "At least 3 jobs are ahead of it: over 1.3 s at 3/s." in beyond.sentences
 
 
-def test_a_tenant_is_not_told_its_place(clocked: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_confined_tenant_is_not_shown_its_jobs_position(clocked: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     last = held(clocked, 3)[-1].refresh()
     monkeypatch.setattr("rota.admin.explain.is_confined", lambda store: True)
     found = explanation(clocked.store, clocked._limit_registry, last.row, clocked.now())

@@ -69,14 +69,14 @@ def test_a_job_passed_instead_of_its_id_gets_a_clear_error(app: Rota) -> None:
     assert job.refresh().status is State.QUEUED
 
 
-def test_the_cancel_of_a_running_job_asks_its_worker(app: Rota) -> None:
+def test_cancelling_a_running_job_requests_that_its_worker_stop_it(app: Rota) -> None:
     job = app.send("t")
     claimed(app)
     assert job.cancel() is State.RUNNING
     assert job.row.cancelling
 
 
-def test_a_finished_job_is_cancelled_too_late(app: Rota) -> None:
+def test_cancelling_a_finished_job_leaves_its_state_unchanged(app: Rota) -> None:
     app.task(name="t")(lambda: None)
     job = app.send("t")
     app.drain()
@@ -140,16 +140,16 @@ def test_a_bulk_change_runs_in_steps_and_reports_progress(app: Rota) -> None:
     many = 2 * BATCH_SIZE + 7
     app.named("t").enqueue_many(() for _ in range(many))
     other = app.send("other")
-    told: list[Step] = []
-    changed = app.change_all(Transition.CANCEL, where("queued", task="t"), told.append)
-    assert [step.seen for step in told] == [BATCH_SIZE, 2 * BATCH_SIZE, many]
-    assert [len(step.changed) for step in told] == [BATCH_SIZE, BATCH_SIZE, 7]
+    steps: list[Step] = []
+    changed = app.change_all(Transition.CANCEL, where("queued", task="t"), steps.append)
+    assert [step.seen for step in steps] == [BATCH_SIZE, 2 * BATCH_SIZE, many]
+    assert [len(step.changed) for step in steps] == [BATCH_SIZE, BATCH_SIZE, 7]
     assert {each.after for each in changed} == {State.CANCELLED}
     assert len({each.id for each in changed}) == many
     assert (app.stats().states[State.CANCELLED], other.refresh().status) == (many, State.QUEUED)
 
 
-def test_many_are_retried_then_deleted(app: Rota) -> None:
+def test_jobs_are_retried_and_then_deleted_in_bulk(app: Rota) -> None:
     app.named("unknown").using(max_attempts=1).enqueue_many(() for _ in range(5))
     app.drain()
     assert len(app.change_all(Transition.RETRY, where("failed"))) == 5
@@ -163,12 +163,12 @@ def test_only_changed_jobs_are_returned(app: Rota) -> None:
     claimed(app)
     waiting = app.send("second")
     app.cancel(app.send("third").id)
-    told: list[Step] = []
-    changed = app.change_all(Transition.DELETE, where(status=["queued", "running"]), told.append)
-    assert ([each.id for each in changed], [step.seen for step in told]) == ([waiting.id], [1])
+    steps: list[Step] = []
+    changed = app.change_all(Transition.DELETE, where(status=["queued", "running"]), steps.append)
+    assert ([each.id for each in changed], [step.seen for step in steps]) == ([waiting.id], [1])
 
 
-def test_a_job_that_left_its_state_since_it_was_found_stays_as_it_is(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bulk_change_skips_a_job_whose_state_changed_after_it_was_found(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     jobs = app.named("t").enqueue_many([()] * 4)
     for job in jobs[:2]:
         job.cancel()
@@ -196,7 +196,7 @@ def test_a_bulk_cancel_returns_the_jobs_that_were_asked_to_stop(app: Rota) -> No
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("move", [Transition.CLAIM, Transition.SUCCEED, "explode", None])
-def test_jobs_are_not_changed_in_other_ways(app: Rota, move: Any) -> None:
+def test_change_all_refuses_transitions_other_than_cancel_retry_and_delete(app: Rota, move: Any) -> None:
     with pytest.raises(ConfigError, match=r"^move=.*: pass Transition\.CANCEL, Transition\.RETRY or Transition\.DELETE"):
         app.change_all(move, where())
 

@@ -1,4 +1,4 @@
-"""Jobs edited while they wait, one and many, and changes of many that are interrupted."""
+"""Editing waiting jobs, singly and in bulk, and resuming an interrupted bulk change."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from support.apps import Clock
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
-def test_a_job_gets_another_priority_queue_and_time(clocked: Rota, clock: Clock) -> None:
+def test_an_edit_changes_the_priority_queue_and_run_time(clocked: Rota, clock: Clock) -> None:
     job = clocked.send("t")
     at = clock.now + timedelta(hours=1)
     assert job.edit(priority=5, queue="mail", run_at=at) is job
@@ -28,7 +28,7 @@ def test_a_job_gets_another_priority_queue_and_time(clocked: Rota, clock: Clock)
     assert (job.refresh().run_at, job.priority) == (clock.now, 5)
 
 
-def test_an_edited_job_runs_when_and_where_it_is_to(clocked: Rota, clock: Clock) -> None:
+def test_an_edited_job_runs_with_its_new_priority_time_and_queue(clocked: Rota, clock: Clock) -> None:
     clocked.task(name="t")(lambda: None)
     first, second, third = (clocked.send("t") for _ in range(3))
     third.edit(priority=1)
@@ -39,7 +39,7 @@ def test_an_edited_job_runs_when_and_where_it_is_to(clocked: Rota, clock: Clock)
     assert [event.id for event in clocked.drain()] == [second.id, first.id]
 
 
-def test_a_held_job_that_is_edited_is_looked_at_by_its_limit_anew(clocked: Rota, clock: Clock) -> None:
+def test_an_edited_held_job_is_checked_against_its_limit_again(clocked: Rota, clock: Clock) -> None:
     @clocked.task(name="t", rate="1/m")
     def limited() -> None: ...
 
@@ -75,7 +75,7 @@ def test_an_unknown_job_cannot_be_edited(app: Rota) -> None:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize(
-    ("fields", "said"),
+    ("fields", "message"),
     [
         ({}, "nothing to change"),
         ({"delay": 1, "run_at": datetime(2030, 1, 1, tzinfo=UTC)}, "both given"),
@@ -86,10 +86,10 @@ def test_an_unknown_job_cannot_be_edited(app: Rota) -> None:
     ],
     ids=lambda each: each if isinstance(each, str) else "-",
 )
-def test_an_edit_with_invalid_fields_is_refused(app: Rota, fields: dict[str, Any], said: str) -> None:
+def test_an_edit_with_invalid_fields_is_refused(app: Rota, fields: dict[str, Any], message: str) -> None:
     job = app.send("t")
     for edit in (lambda: job.edit(**fields), lambda: app.edit_all(where(), **fields)):
-        with pytest.raises(ConfigError, match=said):
+        with pytest.raises(ConfigError, match=message):
             edit()
     assert job.refresh().status is State.QUEUED
 
@@ -105,21 +105,21 @@ def test_edits_can_be_awaited(app: Rota) -> None:
     asyncio.run(main())
 
 
-def test_all_that_wait_are_edited_in_steps(app: Rota) -> None:
+def test_a_bulk_edit_changes_all_waiting_jobs_in_steps(app: Rota) -> None:
     many = BATCH_SIZE + 3
     app.named("t").enqueue_many(() for _ in range(many))
     app.send("another")
     done = app.send("t")
     done.cancel()
-    told: list[Step] = []
-    changed = app.edit_all(where(task="t"), told.append, queue="mail")
-    assert [len(step.changed) for step in told] == [BATCH_SIZE, 3]
+    steps: list[Step] = []
+    changed = app.edit_all(where(task="t"), steps.append, queue="mail")
+    assert [len(step.changed) for step in steps] == [BATCH_SIZE, 3]
     assert len(changed) == many
     assert [queue.states[State.QUEUED] for queue in app.queues() if queue.name == "mail"] == [many]
     assert done.refresh().queue == "default"
 
 
-def test_a_change_that_was_interrupted_goes_on_where_it_was(app: Rota) -> None:
+def test_an_interrupted_bulk_change_resumes_where_it_stopped(app: Rota) -> None:
     jobs = app.named("t").enqueue_many(() for _ in range(2 * BATCH_SIZE + 1))
     seen: list[Step] = []
 

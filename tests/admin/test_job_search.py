@@ -37,14 +37,14 @@ def test_only_the_exact_id_finds_a_job(app: Rota) -> None:
             app.get(other)
 
 
-def test_an_id_that_nobody_has_is_not_found(app: Rota) -> None:
+def test_an_unknown_id_is_not_found(app: Rota) -> None:
     unknown = new_id()
     for look in (app.get, app.cancel, app.retry, app.delete):
         with pytest.raises(JobNotFound, match=rf"^no job {unknown}.*: it .*deleted, or .* \(see the keep_ settings\)"):
             look(unknown)
 
 
-def test_fields_are_those_of_the_last_refresh(app: Rota) -> None:
+def test_a_jobs_fields_are_those_of_its_last_refresh(app: Rota) -> None:
     job = app.send("t")
     assert job.status is State.QUEUED
     app.get(job.id).cancel()
@@ -75,7 +75,7 @@ def test_every_field_of_a_job_can_be_read(clocked: Rota, clock: Clock) -> None:
     assert repr(job) == f"<Job {job.id} fail failed>"
 
 
-def test_pages_go_through_every_job_once_the_newest_first(app: Rota) -> None:
+def test_pages_list_every_job_once_newest_first(app: Rota) -> None:
     ids = [job.id for job in app.named("t").enqueue_many((number,) for number in range(523))]
     seen: list[str] = []
     while page := app.jobs(limit=100, before=seen[-1] if seen else None):
@@ -84,7 +84,7 @@ def test_pages_go_through_every_job_once_the_newest_first(app: Rota) -> None:
     assert seen == sorted(ids, reverse=True)
 
 
-def test_a_page_stays_where_it_is_when_jobs_come_and_go(app: Rota) -> None:
+def test_paging_is_stable_when_jobs_are_added_and_deleted(app: Rota) -> None:
     ids = sorted(job.id for job in app.named("t").enqueue_many((number,) for number in range(20)))
     first = app.jobs(limit=10)
     app.send("newer")
@@ -92,7 +92,7 @@ def test_a_page_stays_where_it_is_when_jobs_come_and_go(app: Rota) -> None:
     assert [job.id for job in app.jobs(limit=100, before=first[-1].id)] == ids[9::-1]
 
 
-def test_each_filter_narrows_the_choice(app: Rota) -> None:
+def test_each_filter_narrows_the_listed_jobs(app: Rota) -> None:
     for queue in ("mail", "goods"):
         for task in ("pack", "ship"):
             app.named(task).using(queue=queue, key=f"{task} by {queue}").enqueue()
@@ -129,18 +129,18 @@ def test_jobs_are_found_in_each_state(app: Rota, state: State) -> None:
     assert app.jobs(status=[other for other in State if other is not state]) == []
 
 
-def test_a_filter_of_none_leaves_nothing_out(app: Rota) -> None:
+def test_a_filter_set_to_none_matches_every_job(app: Rota) -> None:
     job = app.send("t")
     assert [each.id for each in app.jobs(status=None, queue=None, task=None, key=None)] == [job.id]
 
 
-def test_an_unknown_status_names_those_that_exist(app: Rota) -> None:
+def test_the_error_for_an_unknown_status_lists_the_valid_statuses(app: Rota) -> None:
     for status in ("done", ["queued", "done"]):
         with pytest.raises(ConfigError, match=r"^no status is named 'done': the statuses are scheduled, queued, held, "):
             app.jobs(status=status)
 
 
-def test_an_unknown_queue_names_those_that_exist(app: Rota) -> None:
+def test_the_error_for_an_unknown_queue_lists_the_known_queues(app: Rota) -> None:
     with pytest.raises(ConfigError, match=r"^no queue is named 'mial': .*; the queues are none yet$"):
         app.jobs(queue="mial")
     app.named("t").using(queue="mail").enqueue()
@@ -149,21 +149,21 @@ def test_an_unknown_queue_names_those_that_exist(app: Rota) -> None:
         app.jobs(queue="mial")
 
 
-def test_a_known_queue_may_have_no_such_job(app: Rota) -> None:
+def test_a_known_queue_without_matching_jobs_returns_an_empty_list(app: Rota) -> None:
     app.named("t").using(queue="mail").enqueue()
     app.task(name="ship", queue="goods")(print)
     assert app.jobs(queue="mail", status="failed") == []
     assert app.jobs(queue="goods") == []
 
 
-def test_a_limit_is_a_number_of_jobs(app: Rota) -> None:
+def test_limit_must_be_a_positive_integer(app: Rota) -> None:
     limits: list[Any] = [0, -1, True, 1.5, "all", None, 2**63]
     for limit in limits:
         with pytest.raises(ConfigError, match=r"^limit=.*: pass a whole number from 1"):
             app.jobs(limit=limit)
 
 
-def test_a_page_begins_at_an_id(app: Rota) -> None:
+def test_before_must_be_a_job_id(app: Rota) -> None:
     for before in STRANGE[:-1]:
         with pytest.raises(ConfigError, match=r"^before=.*: pass the id of the last job of the previous page"):
             app.jobs(before=before)  # type: ignore[arg-type]

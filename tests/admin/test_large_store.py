@@ -1,4 +1,4 @@
-"""Searches, failure groups and the health check give the same answers however many other jobs a store has."""
+"""Searches, failure groups and the health check return the same results however many other jobs a store has."""
 
 import json
 from string import ascii_lowercase

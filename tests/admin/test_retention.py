@@ -38,7 +38,7 @@ def left(app: Rota) -> set[State]:
 ALL = {State.SUCCEEDED, State.FAILED, State.CANCELLED}
 
 
-def test_by_default_successes_stay_a_day_cancellations_a_week_and_failures_for_ever(clocked: Rota, clock: Clock) -> None:
+def test_by_default_succeeded_jobs_are_kept_a_day_cancelled_a_week_and_failed_forever(clocked: Rota, clock: Clock) -> None:
     finish_one_each(clocked)
     clock.forward(DAY)
     assert clocked.purge() == {State.SUCCEEDED: 0, State.CANCELLED: 0}
@@ -52,14 +52,14 @@ def test_by_default_successes_stay_a_day_cancellations_a_week_and_failures_for_e
 
 
 @pytest.mark.parametrize("state", sorted(ALL))
-def test_a_state_kept_for_no_time_is_gone_as_its_jobs_finish(store_url: str, state: State) -> None:
+def test_a_retention_of_zero_deletes_jobs_as_they_finish(store_url: str, state: State) -> None:
     keep: dict[str, Any] = {f"keep_{state}": 0}
     with Rota(store_url, **keep) as app:
         finish_one_each(app)
         assert left(app) == ALL - {state}
 
 
-def test_a_job_that_is_not_kept_is_not_found_when_it_ended(store_url: str) -> None:
+def test_a_job_that_is_not_kept_is_not_found_after_it_finishes(store_url: str) -> None:
     with Rota(store_url, keep_cancelled=0) as app:
         job = app.send("t")
         assert job.cancel() is State.CANCELLED
@@ -67,7 +67,7 @@ def test_a_job_that_is_not_kept_is_not_found_when_it_ended(store_url: str) -> No
             job.refresh()
 
 
-def test_a_state_kept_for_ever_is_never_purged(store_url: str, clock: Clock) -> None:
+def test_a_state_that_is_kept_forever_is_never_purged(store_url: str, clock: Clock) -> None:
     with Rota(store_url, clock=clock, keep_succeeded=None, keep_failed=timedelta(hours=1), keep_cancelled=None) as app:
         finish_one_each(app)
         clock.forward(36_000 * DAY)
@@ -75,7 +75,7 @@ def test_a_state_kept_for_ever_is_never_purged(store_url: str, clock: Clock) -> 
         assert left(app) == {State.SUCCEEDED, State.CANCELLED}
 
 
-def test_a_purge_may_name_other_ages(clocked: Rota, clock: Clock) -> None:
+def test_the_ages_passed_to_purge_override_the_retention_settings(clocked: Rota, clock: Clock) -> None:
     finish_one_each(clocked)
     clock.forward(60)
     assert clocked.purgeable(failed=30, succeeded=timedelta(minutes=2)) == {State.FAILED: 1, State.SUCCEEDED: 0}
@@ -108,13 +108,13 @@ def test_only_finished_jobs_are_purged(app: Rota, state: str) -> None:
             look(**{state: 5})
 
 
-def test_the_ages_of_a_purge_are_spans(app: Rota) -> None:
+def test_purge_refuses_a_negative_age(app: Rota) -> None:
     with pytest.raises(ConfigError, match=r"^failed=-1 is negative"):
         app.purge(failed=-1)
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-def test_a_purge_goes_on_until_all_is_gone(clocked: Rota, clock: Clock) -> None:
+def test_a_purge_continues_across_batches_until_all_jobs_are_deleted(clocked: Rota, clock: Clock) -> None:
     clocked.named("t").enqueue_many(() for _ in range(BATCH_SIZE * 10 + 1))
     clocked.change_all(Transition.CANCEL, where())
     clock.forward(1)
@@ -123,7 +123,7 @@ def test_a_purge_goes_on_until_all_is_gone(clocked: Rota, clock: Clock) -> None:
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_of_many_failures_none_is_dropped_before_its_time(store_url: str, clock: Clock) -> None:
+def test_failed_jobs_are_kept_for_their_retention_period_however_many_there_are(store_url: str, clock: Clock) -> None:
     """What is kept is limited by age, never by number."""
     with Rota(store_url, clock=clock) as app:
         jobs = app.named("unknown").using(max_attempts=1).enqueue_many(() for _ in range(MANY))

@@ -1,4 +1,4 @@
-"""A change takes the jobs that were asked for and, after a question, only those that were counted."""
+"""A bulk change affects only the selected jobs and, after a confirmation, only those that were counted."""
 
 import pytest
 from click.testing import CliRunner
@@ -34,7 +34,7 @@ def run(app, *args):
 
 @pytest.fixture(params=["command", "dashboard"])
 def confirm(request, app, clock, monkeypatch):
-    """Ask for a change of all jobs in a state, call `meanwhile`, and answer yes. Returns what the operator then reads."""
+    """Request a change of all jobs in a state, call `meanwhile`, and confirm. Return the output that the operator sees."""
 
     def confirm(action, state, meanwhile):
         def answer(*_, **__):
@@ -68,15 +68,15 @@ def test_a_retry_that_a_colleague_has_confirmed_too_runs_once(app, confirm):
     assert states(job) == ["failed"]
 
 
-def test_a_job_that_a_colleague_moves_in_is_not_taken(app, confirm):
+def test_a_job_moved_into_the_queue_during_the_confirmation_is_spared(app, confirm):
     app.send("charge")
     moved = app.named("charge").using(queue="other").enqueue()
-    said = confirm("cancel", "", lambda: moved.edit(queue="default"))
-    assert "1 job spared" in said or "more jobs match than the 1 that you confirmed" in said.lower()
+    output = confirm("cancel", "", lambda: moved.edit(queue="default"))
+    assert "1 job spared" in output or "more jobs match than the 1 that you confirmed" in output.lower()
     assert states(moved) == ["queued"]
 
 
-def test_a_cancel_of_a_queue_takes_the_jobs_that_ran_and_wait_again(app, confirm):
+def test_cancelling_a_queue_includes_jobs_that_ran_and_were_rescheduled_during_the_confirmation(app, confirm):
     job = app.task(name="flaky", retry="1h")(lambda: 1 / 0).enqueue()
     confirm("cancel", "", app.drain)
     assert states(job) == ["cancelled"]
@@ -92,7 +92,7 @@ def test_a_selected_job_that_has_run_again_is_not_retried(app, clock):
     assert states(job) == ["failed"]
 
 
-def test_a_purge_spares_the_jobs_that_become_old_enough_during_its_question(app, clock, monkeypatch):
+def test_a_purge_spares_the_jobs_that_become_old_enough_during_its_confirmation(app, clock, monkeypatch):
     fail(app)
     clock.forward(100)
     young = fail(app)
@@ -108,7 +108,7 @@ def test_a_command_names_the_followers_that_it_cancels(app):
         assert "1 other job depends on these" in run(app, "jobs", "cancel", "--task", "charge", mode)
 
 
-def test_a_dry_run_counts_only_what_the_change_can_take(app):
+def test_a_dry_run_counts_only_the_jobs_that_the_change_applies_to(app):
     fail(app)
     app.send("charge")
     assert "would cancel 1 job (1 queued)" in run(

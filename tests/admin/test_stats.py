@@ -1,4 +1,4 @@
-"""A deployment at a glance, and what `check` finds wrong with it."""
+"""`stats`, and the problems that `check` reports."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ def troubles(app: Rota, max_wait: float | None = None) -> dict[ProblemKind, int]
     return {problem.trouble: problem.jobs for problem in found}
 
 
-def test_nothing_is_wrong_with_an_empty_store(clocked: Rota) -> None:
+def test_check_reports_no_problem_for_an_empty_store(clocked: Rota) -> None:
     assert clocked.check(max_wait=0) == []
 
 
@@ -73,7 +73,7 @@ def test_no_problem_is_reported_while_a_worker_serves_the_waiting_jobs(clocked: 
     assert clocked.check(max_wait=60) == []
 
 
-def test_jobs_of_a_worker_whose_lease_ran_out_are_reported(clocked: Rota, clock: Clock) -> None:
+def test_jobs_of_a_worker_whose_lease_expired_are_reported(clocked: Rota, clock: Clock) -> None:
     clocked.send("t")
     worker, _ = claimed(clocked, seconds=30)
     joined(clocked, seconds=10)  # it holds nothing, so nothing of its is late
@@ -83,7 +83,7 @@ def test_jobs_of_a_worker_whose_lease_ran_out_are_reported(clocked: Rota, clock:
     assert clocked.check() == [Problem(ProblemKind.LEASE, text, 1, subject=worker)]
 
 
-def test_running_jobs_of_live_workers_are_not_taken_for_late_ones(clocked: Rota, clock: Clock) -> None:
+def test_running_jobs_of_a_live_worker_are_not_reported_when_another_lease_expires(clocked: Rota, clock: Clock) -> None:
     joined(clocked, seconds=10)
     clocked.send("t")
     claimed(clocked, seconds=600)
@@ -91,7 +91,7 @@ def test_running_jobs_of_live_workers_are_not_taken_for_late_ones(clocked: Rota,
     assert troubles(clocked) == {}
 
 
-def test_a_queue_that_nobody_serves_is_reported(clocked: Rota) -> None:
+def test_a_queue_without_a_worker_is_reported(clocked: Rota) -> None:
     clocked.named("t").using(queue="Mail Out").enqueue_many([(), ()])
     joined(clocked, queues=["default"], tasks=["t"])
     text = "no live worker serves queue 'Mail Out': start one with --queues 'Mail Out'"
@@ -106,7 +106,7 @@ def test_a_queue_whose_only_worker_is_late_is_unserved(clocked: Rota, clock: Clo
     assert troubles(clocked) == {ProblemKind.UNSERVED_QUEUE: 1}
 
 
-def test_due_jobs_that_nobody_promotes_are_unserved_and_wait(clocked: Rota, clock: Clock) -> None:
+def test_due_scheduled_jobs_without_a_worker_are_reported_as_unserved_and_waiting(clocked: Rota, clock: Clock) -> None:
     clocked.named("t").using(delay=60).enqueue()
     assert troubles(clocked, max_wait=5) == {}
     clock.forward(70)
@@ -137,7 +137,17 @@ def test_a_job_that_waits_too_long_is_reported(clocked: Rota, clock: Clock) -> N
 
 def test_workers_of_several_versions_are_reported_once_a_deploy_should_be_over(clocked: Rota, clock: Clock) -> None:
     def join(name: str, version: str, seconds: float = 9000) -> None:
-        row = WorkerRow(new_id(), name, "here", 1, None, [], 1, int(seconds * SECOND), version)
+        row = WorkerRow(
+            new_id(),
+            name,
+            host="here",
+            pid=1,
+            queues=None,
+            tasks=[],
+            concurrency=1,
+            lease=int(seconds * SECOND),
+            version=version,
+        )
         clocked.store.join(row, clocked.now())
 
     join("old", "0.1.0")
@@ -163,6 +173,6 @@ def test_check_reports_a_warning_of_the_store(store_url: str) -> None:
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize("wait", [-1, "soon", float("nan"), True])
-def test_the_longest_wait_is_a_duration(app: Rota, wait: float) -> None:
+def test_max_wait_must_be_a_duration(app: Rota, wait: float) -> None:
     with pytest.raises(ConfigError, match=r"^max_wait="):
         app.check(wait)

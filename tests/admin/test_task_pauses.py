@@ -1,4 +1,4 @@
-"""Pausing one task while the rest of its queue goes on."""
+"""Pausing one task while the other tasks of its queue keep running."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_a_paused_task_waits_in_every_queue_and_is_no_problem(clocked: Rota, clo
 
 
 @pytest.mark.parametrize("limit", [None, Limit(1, name="partner")], ids=["free", "shared-limit"])
-def test_a_worker_passes_over_a_paused_task_until_it_is_resumed(app: Rota, limit: Limit | None) -> None:
+def test_a_worker_skips_a_paused_task_until_it_is_resumed(app: Rota, limit: Limit | None) -> None:
     charge, ship = (app.task(name=name, concurrency=limit)(lambda number: None) for name in ("charge", "ship"))
     charges, shipments = charge.enqueue_many([(1,)] * 5), ship.enqueue_many([(1,)] * 5)
     app.pause_task("charge")

@@ -36,7 +36,7 @@ def shop() -> Iterator[Any]:
 
 
 @pytest.mark.parametrize("kind", WRONG)
-def test_an_id(shop: Any, kind: str) -> None:
+def test_an_id_of_the_wrong_type_raises_job_not_found(shop: Any, kind: str) -> None:
     with_options = partial(shop.retry, followers=True), partial(shop.edit, priority=1)
     for method in (shop.get, shop.explain, shop.cancel, shop.retry, shop.delete, *with_options):
         with pytest.raises(JobNotFound, match="a job id is a string, not a"):
@@ -44,13 +44,13 @@ def test_an_id(shop: Any, kind: str) -> None:
 
 
 @pytest.mark.parametrize("argument", CALLS)
-def test_a_filter(shop: Any, argument: str) -> None:
+def test_a_filter_of_the_wrong_type_raises_an_error_that_names_it(shop: Any, argument: str) -> None:
     for value in WRONG.values():
         with pytest.raises(ConfigError, match=argument):
             CALLS[argument](shop, value)
 
 
-def test_one_id_instead_of_a_list(shop: Any) -> None:
+def test_a_single_id_instead_of_a_list_is_refused(shop: Any) -> None:
     job = shop.send("noop")
     for ids in (job.id, job, 5, None):
         with pytest.raises(ConfigError, match="pass a list of job ids"):

@@ -1,4 +1,4 @@
-"""Every async twin passes its arguments on. The check reads the source, so a new twin or parameter needs no new test."""
+"""Every async method forwards its arguments. The check reads the source, so a new method or parameter needs no new test."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ FORWARDERS = ("partial", "asyncio.to_thread")
 """Functions that call their first argument with their other arguments."""
 
 
-def test_every_async_twin_passes_its_arguments_on() -> None:
+def test_every_async_method_forwards_its_arguments() -> None:
     checked = set()
     problems = []
     for path in sorted(ROOT.rglob("*.py")):
@@ -121,8 +121,8 @@ def calls(function: Function, names: list[str]) -> dict[str, set[Argument]]:
             callee, *positional = positional
         passed = found[ast.unparse(callee)]
         keywords = [(keyword.arg or "**", keyword.value) for keyword in call.keywords]
-        for place, value in [*enumerate(positional), *keywords]:
-            passed.update((place, name) for name in passed_names(value) if name in names)
+        for position, value in [*enumerate(positional), *keywords]:
+            passed.update((position, name) for name in passed_names(value) if name in names)
     return found
 
 

@@ -1,4 +1,4 @@
-"""Whatever touches the store has a twin for coroutines, of the same shape: its name with an `a` in front."""
+"""Every method that uses the store has an async version with the same signature and an `a` prefix."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ pytestmark = pytest.mark.all_stores
 
 
 class Counter:
-    """Takes jobs in like a store, keeps the sizes of the groups they came in, and can be held up and told to refuse."""
+    """A fake store that records the size of each inserted group, and can be made to block or to raise."""
 
     def __init__(self) -> None:
         self.groups: list[int] = []
@@ -68,8 +68,8 @@ def test_concurrent_calls_share_a_transaction_and_each_gets_its_own_result(batch
         await asyncio.sleep(0)
         counter.free.set()
         await first
-        for each, answer in zip(given, await asyncio.gather(*others), strict=True):
-            assert each.id == answer.id
+        for each, result in zip(given, await asyncio.gather(*others), strict=True):
+            assert each.id == result.id
 
     asyncio.run(main())
     assert counter.groups == [1, 32]
@@ -117,17 +117,17 @@ async def _caught(batcher: AsyncBatcher, given: NewJob) -> object:
 
 
 def test_an_unavailable_store_fails_all_pending_calls_at_once(batcher: AsyncBatcher, counter: Counter) -> None:
-    counter.refuses = lambda group: StoreUnavailable("away")
+    counter.refuses = lambda group: StoreUnavailable("unavailable")
 
     async def main() -> None:
-        for answer in await asyncio.gather(*(batcher.insert(a_job()) for _ in range(10)), return_exceptions=True):
-            assert isinstance(answer, StoreUnavailable)
+        for result in await asyncio.gather(*(batcher.insert(a_job()) for _ in range(10)), return_exceptions=True):
+            assert isinstance(result, StoreUnavailable)
 
     asyncio.run(main())
     assert sum(counter.groups) == 10
 
 
-def test_a_caller_that_is_cancelled_leaves_the_others_alone(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_a_cancelled_caller_does_not_affect_the_others(batcher: AsyncBatcher, counter: Counter) -> None:
     async def main() -> None:
         counter.free.clear()
         cancelled, stays = (batcher.insert(a_job()) for _ in range(2))
@@ -141,7 +141,7 @@ def test_a_caller_that_is_cancelled_leaves_the_others_alone(batcher: AsyncBatche
     asyncio.run(main())
 
 
-def test_a_loop_that_was_closed_meanwhile_harms_nobody(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_a_closed_event_loop_does_not_affect_later_callers(batcher: AsyncBatcher, counter: Counter) -> None:
     async def abandon() -> None:
         counter.free.clear()
         task = batcher.insert(a_job())
@@ -153,16 +153,16 @@ def test_a_loop_that_was_closed_meanwhile_harms_nobody(batcher: AsyncBatcher, co
     assert isinstance(asyncio.run(_caught(batcher, a_job())), Inserted)
 
 
-def test_several_loops_use_it_at_once(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_several_event_loops_share_the_batcher(batcher: AsyncBatcher, counter: Counter) -> None:
     together = threading.Barrier(4)
-    answers: list[bool] = []
+    matches: list[bool] = []
 
     def run() -> None:
         async def main() -> None:
             together.wait()
             given = [a_job() for _ in range(50)]
             inserted = await asyncio.gather(*map(batcher.insert, given))
-            answers.append([put.id for put in inserted] == [job.id for job in given])
+            matches.append([put.id for put in inserted] == [job.id for job in given])
 
         asyncio.run(main())
 
@@ -171,7 +171,7 @@ def test_several_loops_use_it_at_once(batcher: AsyncBatcher, counter: Counter) -
         thread.start()
     for thread in threads:
         thread.join()
-    assert answers == [True] * 4
+    assert matches == [True] * 4
     assert sum(counter.groups) == 200
 
 
@@ -190,7 +190,7 @@ def test_closing_inserts_the_pending_jobs_and_the_batcher_can_reopen(batcher: As
     asyncio.run(main())
 
 
-def test_nobody_is_left_waiting_by_a_close(batcher: AsyncBatcher) -> None:
+def test_closing_the_batcher_leaves_no_caller_waiting(batcher: AsyncBatcher) -> None:
     async def main() -> None:
         ended = asyncio.Event()
 

@@ -1,4 +1,4 @@
-"""A program that would land on a local file because a variable is unset is refused, and every worker names its file."""
+"""An unset URL variable is refused instead of defaulting to a local file, and every worker logs the path of its file."""
 
 import logging
 
@@ -11,7 +11,7 @@ from support.workers import working
 
 
 @pytest.fixture(autouse=True)
-def elsewhere(monkeypatch, tmp_path):
+def empty_directory(monkeypatch, tmp_path):
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("ROTA_URL", raising=False)
 
@@ -35,7 +35,7 @@ def test_a_missing_url_is_refused_at_each_use(create, variable, cause, monkeypat
     assert list(tmp_path.iterdir()) == []
 
 
-def test_correct_programs_are_accepted(monkeypatch, caplog):
+def test_an_omitted_url_or_one_supplied_later_is_accepted(monkeypatch, caplog):
     with Rota() as bare:
         bare.send("task")
     with Rota(None) as configured_later:

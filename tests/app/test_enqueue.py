@@ -1,4 +1,4 @@
-"""Enqueueing one job, from plain code and from coroutines, declared here or known by name alone."""
+"""Enqueueing one job, from sync and async code, for a declared task or by name."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_a_coroutine_enqueues_the_same_job(app: Rota) -> None:
     assert {job.status for job in (declared, named, sent)} == {State.QUEUED}
 
 
-def test_arguments_that_do_not_fit_are_refused_and_nothing_is_stored(app: Rota) -> None:
+def test_invalid_arguments_are_refused_and_nothing_is_stored(app: Rota) -> None:
     @app.task
     def greet(name: str) -> None: ...
 
@@ -71,17 +71,17 @@ def test_arguments_that_do_not_fit_are_refused_and_nothing_is_stored(app: Rota) 
 
 
 def test_an_argument_may_be_called_name(app: Rota) -> None:
-    said = []
+    calls = []
 
     @app.task(name="greet")
     def greet(name: str, self: int) -> None:
-        said.append((name, self))
+        calls.append((name, self))
 
     greet.enqueue(name="Ada", self=1)
     app.send("greet", name="Bo", self=2)
     asyncio.run(app.asend("greet", name="Cy", self=3))
     app.drain()
-    assert said == [("Ada", 1), ("Bo", 2), ("Cy", 3)]
+    assert calls == [("Ada", 1), ("Bo", 2), ("Cy", 3)]
 
 
 def test_an_unknown_task_sent_by_name_has_the_usual_defaults(app: Rota) -> None:
@@ -110,7 +110,7 @@ def test_a_task_sent_by_name_uses_its_local_declaration(app: Rota) -> None:
     assert app.named("ship").enqueue().queue == "goods"
 
 
-def test_a_named_task_reports_what_it_is(app: Rota) -> None:
+def test_a_named_task_has_a_name_and_a_repr(app: Rota) -> None:
     task = app.named("shop.ship")
     assert isinstance(task, NamedTask)
     assert (task.name, repr(task)) == ("shop.ship", "<NamedTask shop.ship>")

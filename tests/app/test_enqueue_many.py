@@ -47,7 +47,7 @@ def test_coroutines_enqueue_many_too(app: Rota, named: bool) -> None:
     assert [(count.queue, count.jobs) for count in app.stats().counts] == [("bulk", len(jobs))] == [("bulk", 3_000)]
 
 
-def test_one_call_that_does_not_fit_keeps_all_from_being_stored(app: Rota) -> None:
+def test_one_invalid_call_stores_no_jobs(app: Rota) -> None:
     task = counting(app)
     for wrong in (0, 1_999, 2_000, 4_321):
         calls = (("x" if number == wrong else number,) for number in range(5_000))
@@ -57,7 +57,7 @@ def test_one_call_that_does_not_fit_keeps_all_from_being_stored(app: Rota) -> No
     assert app.send("count", 1).status == "queued"
 
 
-def test_an_error_of_the_generators_own_keeps_all_from_being_stored(app: Rota) -> None:
+def test_an_error_in_the_generator_stores_no_jobs(app: Rota) -> None:
     def calls() -> Iterator[tuple[int]]:
         for number in range(3_000):
             yield (number,)
@@ -92,7 +92,7 @@ def test_a_call_is_a_tuple_of_arguments(app: Rota) -> None:
     assert app.jobs() == []
 
 
-def test_nothing_to_enqueue_is_no_error(app: Rota) -> None:
+def test_an_empty_iterable_returns_an_empty_list(app: Rota) -> None:
     assert counting(app).enqueue_many([]) == []
     assert asyncio.run(app.named("t").aenqueue_many(iter(()))) == []
 
@@ -100,7 +100,7 @@ def test_nothing_to_enqueue_is_no_error(app: Rota) -> None:
 @pytest.mark.parametrize(
     "error", [psycopg.errors.UniqueViolation("theirs"), sqlite3.IntegrityError("theirs")], ids=["psycopg", "sqlite3"]
 )
-def test_an_error_of_the_generators_own_database_is_not_taken_for_the_stores(app: Rota, error: Exception) -> None:
+def test_a_database_error_in_the_generator_is_not_reported_as_a_store_error(app: Rota, error: Exception) -> None:
     def calls() -> Iterator[tuple[int]]:
         yield from ((number,) for number in range(3_000))
         raise error
@@ -118,7 +118,7 @@ def test_a_generator_may_read_jobs_during_the_insert(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("number", [1, 3_000])
-def test_a_generator_that_changes_jobs_itself_is_refused_and_does_not_lock_up(app: Rota, number: int) -> None:
+def test_a_generator_that_changes_jobs_is_refused_and_does_not_deadlock(app: Rota, number: int) -> None:
     other = app.send("other")
     for change in (lambda: app.send("other").id, lambda: app.cancel(other.id)):
         with pytest.raises(NotSupported, match=r"changes jobs inside that call's transaction: pass a list"):
@@ -149,7 +149,7 @@ def test_memory_does_not_grow_with_the_payloads(store_url: str) -> None:
 
 
 @pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
-def test_many_in_a_together_block_are_stored_only_if_it_ends_well(is_async: bool) -> None:
+def test_enqueue_many_in_a_together_block_stores_jobs_only_if_the_block_succeeds(is_async: bool) -> None:
     with Rota("memory://") as app:
         task = app.named("t")
 

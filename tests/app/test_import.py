@@ -76,12 +76,12 @@ def test_enqueueing_on_sqlite_loads_neither_hashlib_nor_secrets(tmp_path: Path) 
 from rota import Rota
 app = Rota({url!r})
 
-@app.task(name="ring")
-def ring(times: int) -> None: ...
+@app.task(name="notify")
+def notify(times: int) -> None: ...
 
-ring.enqueue(1)
-ring.using(delay=5, key="k").enqueue(2)
-app.send("ring", 3)
+notify.enqueue(1)
+notify.using(delay=5, key="k").enqueue(2)
+app.send("notify", 3)
 app.close()
 """
     modules = loaded(code)
@@ -90,24 +90,24 @@ app.close()
 
 
 @pytest.mark.slow
-def test_a_worker_loads_only_what_running_jobs_takes(tmp_path: Path) -> None:
+def test_a_worker_imports_only_what_it_needs_to_run_jobs(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path}/jobs.db"
-    python(f"from rota import Rota; app = Rota({url!r}); app.send('ring'); app.close()")
+    python(f"from rota import Rota; app = Rota({url!r}); app.send('notify'); app.close()")
     code = f"""
 from threading import Event
 from rota import Rota
 from rota.worker import Worker
 
 app = Rota({url!r})
-rung = Event()
+notified = Event()
 
-@app.task(name="ring")
-def ring() -> None:
-    rung.set()
+@app.task(name="notify")
+def notify() -> None:
+    notified.set()
 
 worker = Worker(app)
 worker.start()
-assert rung.wait(20)
+assert notified.wait(20)
 worker.stop()
 app.close()
 """

@@ -1,4 +1,4 @@
-"""Opening a store: what is wrong with a URL is said in words, and nothing waits long for what is not there."""
+"""Opening a store: an invalid URL raises a clear error, and an unreachable store fails quickly."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ from rota.stores.sqlite import open_sqlite
 
 
 def refused(url: object, **options: object) -> str:
-    with pytest.raises(ConfigError) as said, Rota(url, **options) as app:  # type: ignore[arg-type]
+    with pytest.raises(ConfigError) as raised, Rota(url, **options) as app:  # type: ignore[arg-type]
         app.send("t")
-    return str(said.value)
+    return str(raised.value)
 
 
 def test_nothing_is_opened_before_the_first_use(tmp_path: Path) -> None:
@@ -37,10 +37,10 @@ def test_nothing_is_opened_before_the_first_use(tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize("url", ["jobs.db", "", "postgress://localhost/jobs"])
-def test_an_unknown_scheme_names_those_that_are_known(url: str) -> None:
-    said = refused(url)
-    assert said.startswith("no store is known for ")
-    assert "memory://, postgresql://, redis://, sqlite://" in said
+def test_the_error_for_an_unknown_scheme_lists_the_known_schemes(url: str) -> None:
+    message = refused(url)
+    assert message.startswith("no store is known for ")
+    assert "memory://, postgresql://, redis://, sqlite://" in message
 
 
 @pytest.mark.parametrize("url", ["mysql://localhost/jobs", "mysql+pymysql://ada:secret@localhost/jobs"])
@@ -48,7 +48,7 @@ def test_a_database_without_a_store_gets_advice(url: str) -> None:
     assert refused(url).startswith("Rota has no store for MySQL. Your own data can stay there: keep the jobs in sqlite:")
 
 
-def test_a_url_is_text(tmp_path: Path) -> None:
+def test_a_url_must_be_a_string(tmp_path: Path) -> None:
     assert refused(tmp_path).endswith("pass a string, for example 'sqlite:///jobs.db'")
 
 
@@ -119,20 +119,20 @@ def test_an_app_that_could_not_open_tries_again_at_the_next_use(tmp_path: Path) 
         assert app.send("t").status == "queued"
 
 
-@pytest.mark.parametrize("place", ["127.0.0.1:{port}", "no-such-host.invalid"])
-def test_an_unreachable_postgres_is_reported_fast_and_clearly(place: str) -> None:
+@pytest.mark.parametrize("address", ["127.0.0.1:{port}", "no-such-host.invalid"])
+def test_an_unreachable_postgres_is_reported_fast_and_clearly(address: str) -> None:
     with socket.socket() as closed:
-        closed.bind(("127.0.0.1", 0))  # bound and not listening, so nobody else can answer there
-        url = f"postgresql://ada:s3cret@{place.format(port=closed.getsockname()[1])}/jobs"
+        closed.bind(("127.0.0.1", 0))  # bound and not listening, so no other process can accept connections there
+        url = f"postgresql://ada:s3cret@{address.format(port=closed.getsockname()[1])}/jobs"
         begun = time.monotonic()
-        with Rota(url) as app, pytest.raises(StoreUnavailable) as said:
+        with Rota(url) as app, pytest.raises(StoreUnavailable) as raised:
             app.send("t")
         assert time.monotonic() - begun < 30
-    assert "s3cret" not in str(said.value)
-    assert str(said.value)
+    assert "s3cret" not in str(raised.value)
+    assert str(raised.value)
 
 
-def test_a_postgres_that_accepts_and_never_returns_is_given_up_in_time() -> None:
+def test_connecting_to_an_unresponsive_postgres_times_out() -> None:
     with socket.create_server(("127.0.0.1", 0)) as silent:
         begun = time.monotonic()
         with (

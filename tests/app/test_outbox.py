@@ -1,4 +1,4 @@
-"""The outbox of the guide to Redis, as it stands there: jobs of a transaction of one's own reach Redis, each of them once."""
+"""The Redis guide's outbox, as written: each job enqueued in a database transaction reaches Redis exactly once."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ shop.close()
         return id
 
     def run(self) -> list[str]:
-        """Run what Redis has, and answer what that printed."""
+        """Run the jobs in Redis, and return what they printed."""
         return self._python("from tasks import app; app.drain()")
 
     @contextmanager
@@ -94,8 +94,8 @@ shop.close()
             finally:
                 process.kill()
 
-    def hand_on_again(self) -> None:
-        """What the guide says to do when Redis has lost jobs."""
+    def forward_again(self) -> None:
+        """Follow the guide's steps for when Redis has lost jobs."""
         [words] = re.findall(r"^\$ rota (jobs retry .*)$", GUIDE.read_text("utf-8"), re.MULTILINE)
         command = [sys.executable, "-m", "rota", *words.split(), "--yes"]
         warm.run(command, cwd=self._folder, env=self._environment(), stdout=subprocess.DEVNULL, check=True, timeout=60)
@@ -111,46 +111,46 @@ shop.close()
         return {**os.environ, "PYTHONPATH": os.pathsep.join([str(self._folder), str(TESTS)])}
 
 
-def test_a_job_reaches_redis_with_the_commit_and_never_without(tmp_path: Path, database: str, redis_url: str) -> None:
+def test_a_job_reaches_redis_only_if_its_transaction_commits(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     shop.order("rollback")
     id = shop.order("commit")
     assert effects(database) == ["order"]
     with Rota(database) as outbox, Rota(redis_url) as app:
         with shop.worker("tasks:outbox"):
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         assert [job.id for job in app.jobs()] == [id]
         assert shop.run() == ["receipt for order 7"]
         assert app.get(id).status is State.SUCCEEDED
 
 
 @pytest.mark.full(unless="postgres")
-def test_a_worker_killed_before_it_hands_a_job_on_loses_none(tmp_path: Path, database: str, redis_url: str) -> None:
+def test_a_worker_killed_before_forwarding_a_job_does_not_lose_it(tmp_path: Path, database: str, redis_url: str) -> None:
     shop = Shop(tmp_path, database, redis_url)
     id = shop.order("commit")
     with Rota(database) as outbox, Rota(redis_url) as app:
-        _kill_where_it_stands_still(shop, "stops_before:outbox")
+        _kill_when_stopped(shop, "stops_before:outbox")
         assert app.jobs() == []
         with shop.worker("tasks:outbox"):
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         assert [job.id for job in app.jobs()] == [id]
         assert shop.run() == ["receipt for order 7"]
 
 
 @pytest.mark.parametrize("ended", [False, True], ids=["still waits", "has ended"])
 @pytest.mark.full(unless="sqlite-still|postgres-has")
-def test_a_worker_killed_after_it_handed_a_job_on_queues_none_twice(
+def test_a_worker_killed_after_forwarding_a_job_does_not_duplicate_it(
     tmp_path: Path, database: str, redis_url: str, ended: bool
 ) -> None:
     shop = Shop(tmp_path, database, redis_url)
     id = shop.order("commit")
     with Rota(database) as outbox, Rota(redis_url) as app:
-        _kill_where_it_stands_still(shop, "stops_after:outbox")
+        _kill_when_stopped(shop, "stops_after:outbox")
         assert [job.id for job in outbox.jobs(status="running")] == [id]
         assert [job.id for job in app.jobs(status="queued")] == [id]
         printed = shop.run() if ended else []
         with shop.worker("tasks:outbox"):
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         assert [job.id for job in app.jobs()] == [id]
         assert printed + shop.run() == ["receipt for order 7"]
 
@@ -165,7 +165,7 @@ def test_jobs_wait_in_the_outbox_while_redis_is_unavailable(tmp_path: Path, data
         with shop.worker("tasks:outbox"):
             eventually(lambda: outbox.get(id).attempts())
             server.start()
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         assert [job.id for job in app.jobs()] == [id]
 
 
@@ -175,22 +175,22 @@ def test_the_outbox_forwards_again_only_the_jobs_that_redis_lost(tmp_path: Path,
     lost, kept = shop.order("commit"), shop.order("commit")
     with Rota(database) as outbox, Rota(redis_url) as app:
         with shop.worker("tasks:outbox"):
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         app.delete(lost)
         assert shop.run() == ["receipt for order 7"]
         before = app.get(kept).row
-        shop.hand_on_again()
-        assert not handed_on(outbox)
+        shop.forward_again()
+        assert not is_forwarded(outbox)
         with shop.worker("tasks:outbox"):
-            eventually(lambda: handed_on(outbox))
+            eventually(lambda: is_forwarded(outbox))
         assert (app.get(lost).status, app.get(kept).row) == (State.QUEUED, before)
 
 
-def handed_on(outbox: Rota) -> bool:
+def is_forwarded(outbox: Rota) -> bool:
     return all(job.status is State.SUCCEEDED for job in outbox.jobs())
 
 
-def _kill_where_it_stands_still(shop: Shop, app: str) -> None:
+def _kill_when_stopped(shop: Shop, app: str) -> None:
     with shop.worker(app) as worker:
         os.waitid(os.P_PID, worker.pid, os.WSTOPPED)
         worker.kill()

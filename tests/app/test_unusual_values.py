@@ -1,4 +1,4 @@
-"""Errors, payloads and results that are hard to store: the one job says so, and its neighbours run."""
+"""Errors, payloads and results that are hard to store affect only their own job."""
 
 from __future__ import annotations
 
@@ -54,8 +54,8 @@ def test_an_error_with_unusual_text_fails_only_its_own_job(app: Rota, caplog: py
         [attempt] = job.attempts()
         assert attempt.failure is not None
         assert 0 < len(job.reason or "") <= 2_100
-        assert "\0" not in (told := f"{job.reason}{attempt.failure}")
-        assert told.encode()
+        assert "\0" not in (stored_text := f"{job.reason}{attempt.failure}")
+        assert stored_text.encode()
     assert "a\\x00b" in (jobs[0].reason or "")
     for record in caplog.records:
         assert record.getMessage().encode()

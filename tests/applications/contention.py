@@ -105,7 +105,7 @@ class Contention:
     def _is_paused(self, job: Waiting) -> bool:
         return any(self.paused.get(name, 0) > self.now for name in (job.task, job.queue))
 
-    def _has_room(self, partition: tuple[str, int | None]) -> bool:
+    def _has_permit(self, partition: tuple[str, int | None]) -> bool:
         name = partition[0]
         if name in RATES:
             return self.now >= self.last_starts.get(partition, -NEVER) + RATES[name]
@@ -114,7 +114,7 @@ class Contention:
     def _perform(self, number: int) -> None:
         job = self.waiting.pop(number)
         self._check(not self._is_paused(job), "nothing starts during a pause", job)
-        self._check(all(map(self._has_room, job.partitions)), "no limit is exceeded", job)
+        self._check(all(map(self._has_permit, job.partitions)), "no limit is exceeded", job)
         self.last_starts |= dict.fromkeys(job.partitions, self.now)
         actions, self.actions_meanwhile = self.actions_meanwhile, 0
         if actions:
@@ -176,7 +176,7 @@ class Contention:
         for event in self.app.drain(queue and [queue]):
             self._check(event.kind == "succeeded", "every job succeeds", event)
         for job in self.waiting.values():
-            can_start = queue in (None, job.queue) and not self._is_paused(job) and all(map(self._has_room, job.partitions))
+            can_start = queue in (None, job.queue) and not self._is_paused(job) and all(map(self._has_permit, job.partitions))
             self._check(not can_start, "a drain leaves no job that can start", job)
 
 

@@ -74,7 +74,7 @@ class Record:
     results: list[str] = field(default_factory=list)
     posted: int = 0
     """How many messages it was sent. They are numbered from 1."""
-    heard: int = 0
+    last_message: int = 0
     """The number of the last message that it got."""
     was_retried: bool = False
     was_replaced: bool = False
@@ -100,7 +100,7 @@ class Record:
     expiry: float = NEVER
     max_attempts: int = 0
     attempts: int = 0
-    place: int = 0
+    position: int = 0
     """In its sequence."""
     group: Any = None
     """Items with equal groups can share a call. It begins with the release that enqueued them."""
@@ -154,7 +154,7 @@ class Promises:
         self.last_calls: dict[str, int] = {}
         """By task: the `call` of the debounced job that started last."""
         self.deploys = 0
-        self.places = count(1)
+        self.positions = count(1)
 
     @property
     def now(self) -> float:
@@ -203,7 +203,7 @@ class Promises:
         self.check([value] == wanted, "a job gets its last arguments, or its parent's result", job, value, wanted)
         if job.parents and "size" not in self.specs[job.task]:
             seen = [(str(parent.status), self.jobs[parent.id].status) for parent in current.after()]
-            self.check(seen and all(told == true for told, true in seen), "after() has the true outcomes", job, seen)
+            self.check(seen and all(reported == true for reported, true in seen), "after() has the true outcomes", job, seen)
 
     def check_batch(self, jobs: list[Record], values: list[str]) -> None:
         first, spec = jobs[0], self.specs[jobs[0].task]
@@ -319,7 +319,7 @@ class Promises:
         job.revived, job.may_expire = True, NEVER
         job.holds_key |= job.call > 0
         if not (before == "failed" and job.using.get("halt")):
-            job.place = next(self.places)
+            job.position = next(self.positions)
         if before == "succeeded":
             job.steps, job.version = {}, None
 
@@ -440,6 +440,8 @@ class Promises:
     def _ahead(self, job: Record) -> list[Record]:
         """Return the jobs that hold this one in its sequence."""
         sequence = job.using.get("sequence", False)
-        earlier = [each for each in self.jobs.values() if each.place < job.place and each.using.get("sequence") == sequence]
+        earlier = [
+            each for each in self.jobs.values() if each.position < job.position and each.using.get("sequence") == sequence
+        ]
         halts = [each for each in earlier if each.status == "failed" and each.using.get("halt") and not each.gone]
         return [each for each in earlier if each.status not in FINAL] + halts

@@ -83,7 +83,7 @@ def test_promises_hold_when_a_job_is_retried_during_a_race_of_waits() -> None:
 
 @pytest.mark.parametrize("store_url", ["postgres", "redis"], indirect=True)
 @pytest.mark.parametrize("seeds", blocks(5, quick=0, slow=5, full=40))
-def test_every_store_ends_alike(store_url: str, seeds: range) -> None:
+def test_promises_hold_on_every_store(store_url: str, seeds: range) -> None:
     check(seeds, store_url)
 
 

@@ -126,11 +126,11 @@ def _prepared(setup: tuple[str, str]) -> Iterator[tuple[Path, dict[str, str]]]:
     """Yield a copy of the suite, and the environment that points it at new servers."""
     with tempfile.TemporaryDirectory() as name, serving(listen="tcp", appendonly="no") as valkey, ExitStack() as stack:
         folder = Path(name)
-        places = {"valkey": valkey.url(), "store": valkey.url(1), "folder": folder}
+        locations = {"valkey": valkey.url(), "store": valkey.url(1), "folder": folder}
         if "{postgres}" in setup[0]:
             (postgres := stack.enter_context(closing(PostgresServer()))).start()
-            places["postgres"] = postgres.url()
-        broker, backend = (each.format(**places) for each in setup)
+            locations["postgres"] = postgres.url()
+        broker, backend = (each.format(**locations) for each in setup)
         for source in (environments.upstream_tests(VERSION), Path(__file__).parent / "upstream"):
             shutil.copytree(source, folder, dirs_exist_ok=True)
         (folder / "outcomes.jsonl").touch()

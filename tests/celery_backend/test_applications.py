@@ -42,7 +42,7 @@ def test_celerys_own_command_starts_rotas_worker(version, tmp_path):
 
 
 @pytest.mark.parametrize("kind", ["postgres", only_full("redis")])
-def test_a_django_project(kind, request, tmp_path):
+def test_a_django_project_passes_its_tests(kind, request, tmp_path):
     with ready_database(kind, request, tmp_path) as url:
         run_tests("5.7", "with_django.py", url, tmp_path)
 

@@ -22,6 +22,6 @@ COMMANDS = "follow_a_move or test_commands or workers_flags or no_process_can_im
     ],
     ids=["one worker", "commands", "5.6", "5.5"],
 )
-def test_an_application_keeps_its_meaning(version, selected, packages, request, tmp_path):
+def test_an_application_behaves_as_on_celery(version, selected, packages, request, tmp_path):
     with ready_url(STORES[version], request, tmp_path) as url:
         run_tests(version, "behaviour.py", url, tmp_path, "-k", selected, packages=packages)

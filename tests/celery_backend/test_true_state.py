@@ -13,7 +13,7 @@ CASES = [("5.7", "rota"), only_full("5.7", "django"), only_full("5.6", "database
 
 
 @pytest.mark.parametrize(("version", "backend"), CASES)
-def test_celerys_state_stays_true(version, backend, request, tmp_path):
+def test_celerys_task_state_matches_the_job_state(version, backend, request, tmp_path):
     with serving(listen="tcp") as redis, ready_url(STORES[version], request, tmp_path) as url:
         results = {
             "rota": f"rota+{url}",

@@ -1,4 +1,4 @@
-"""What the tests of the command line share: commands run in this process or in one of their own, on stores with some jobs."""
+"""Fixtures that run commands in this process or a subprocess, on stores with some jobs."""
 
 from __future__ import annotations
 

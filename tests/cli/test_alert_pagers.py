@@ -116,7 +116,7 @@ def test_an_incident_belongs_to_its_store_even_without_the_state(service: Servic
     assert first == second != other
 
 
-def test_the_urls_own_key_is_a_prefix(service: Service) -> None:
+def test_the_dedup_parameter_of_the_url_prefixes_each_incident_key(service: Service) -> None:
     service.round(f"{PAGERDUTY}?dedup=staging", "pay", "mail")
     assert [key.partition("-")[0] for key in set(service.keys())] == ["staging"] * 2
 

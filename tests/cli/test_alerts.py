@@ -187,7 +187,7 @@ def test_sigterm_ends_a_watcher_that_is_sending_or_hung(
 
 
 @pytest.mark.slow
-def test_it_runs_from_manage_py(app: Rota, hook: Webhook, tmp_path: Path) -> None:
+def test_the_watcher_runs_from_manage_py(app: Rota, hook: Webhook, tmp_path: Path) -> None:
     app.named("greet").using(run_at=LONG_AGO).enqueue()
     tasks = {"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"url": app.url}}}
     (tmp_path / "settings.py").write_text(f"SECRET_KEY = 'x'\nINSTALLED_APPS = ['rota.django']\nTASKS = {tasks}")

@@ -1,4 +1,4 @@
-"""Finding the app: every way to name one, and a line that names what was searched where there is none."""
+"""Loading the app: every way to name one, and the one-line error when it is not found."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ async def amake(): return app
 
 
 @pytest.fixture
-def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
+def app_dir(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
     """A directory with modules, packages and files. What is imported from it is forgotten afterwards."""
     for file in ("fnd_shop/tasks.py", "src/fnd_inner/tasks.py", "fnd_space/tasks.py", "fnd_pack/sub/tasks.py", "fnd_single.py"):
         (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
@@ -70,25 +70,25 @@ def place(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
         ("fnd_single.py:app", "fnd_single"),
     ],
 )
-def test_the_app_is_found_and_its_tasks_are_named_as_elsewhere(place: Path, spec: str, module: str) -> None:
-    assert list(find_app(spec, place).tasks) == [f"{module}.greet"]
+def test_the_app_is_found_and_its_tasks_are_named_as_elsewhere(app_dir: Path, spec: str, module: str) -> None:
+    assert list(find_app(spec, app_dir).tasks) == [f"{module}.greet"]
 
 
-def test_a_whole_path_is_found(place: Path) -> None:
-    assert find_app(str(place / "fnd_single.py"), Path("/")).tasks
+def test_an_app_is_found_by_its_absolute_path(app_dir: Path) -> None:
+    assert find_app(str(app_dir / "fnd_single.py"), Path("/")).tasks
 
 
-def test_another_attribute_is_found(place: Path) -> None:
-    assert find_app("fnd_shop.tasks:other", place) is sys.modules["fnd_shop.tasks"].other
+def test_an_app_is_found_under_another_attribute_name(app_dir: Path) -> None:
+    assert find_app("fnd_shop.tasks:other", app_dir) is sys.modules["fnd_shop.tasks"].other
 
 
-def test_a_factory_is_called(place: Path) -> None:
-    made = find_app("fnd_shop.tasks:make", place)
+def test_a_factory_is_called(app_dir: Path) -> None:
+    made = find_app("fnd_shop.tasks:make", app_dir)
     assert made is not sys.modules["fnd_shop.tasks"].app
 
 
 @pytest.mark.parametrize(
-    ("spec", "said"),
+    ("spec", "message"),
     [
         ("", "--app is empty"),
         ("   ", "--app is empty"),
@@ -107,20 +107,20 @@ def test_a_factory_is_called(place: Path) -> None:
         ("fnd_shop", "no top-level Rota app; its modules: fnd_shop.tasks"),
         ("fnd_shop/", "no top-level Rota app"),
         ("fnd_shop.nope", "fnd_shop has no attribute 'nope'"),
-        ("fnd_nope.tasks:app", "there is no module 'fnd_nope' in {place}"),
+        ("fnd_nope.tasks:app", "there is no module 'fnd_nope' in {app_dir}"),
         ("fnd_inner.tasks:app", "src/ has one: pass --app-dir src"),
         (".", "is a directory without __init__.py"),
-        ("fnd_nope/x.py", "there is no file {place}/fnd_nope/x.py"),
+        ("fnd_nope/x.py", "there is no file {app_dir}/fnd_nope/x.py"),
         ("fnd-dash.py", "'fnd-dash' is not a valid module name"),
         ("fnd-dash:app", "'fnd-dash' is not a valid module name"),
         ("fnd_shop.tasks:app:more", "is not a valid module name"),
         ("queue.py", "the name 'queue' is taken by"),
     ],
 )
-def test_an_app_that_is_not_found_is_reported_in_one_line(place: Path, spec: str, said: str) -> None:
+def test_an_app_that_is_not_found_is_reported_in_one_line(app_dir: Path, spec: str, message: str) -> None:
     with pytest.raises(AppNotFound) as caught:
-        find_app(spec, place)
-    assert said.format(place=place) in caught.value.message
+        find_app(spec, app_dir)
+    assert message.format(app_dir=app_dir) in caught.value.message
     assert "\n" not in caught.value.message
     assert caught.value.exit_code == 2
 
@@ -135,27 +135,27 @@ def test_an_app_that_is_not_found_is_reported_in_one_line(place: Path, spec: str
     ],
 )
 def test_an_error_in_the_apps_code_shows_where_in_that_code(
-    place: Path, capsys: pytest.CaptureFixture[str], source: str, shown: str
+    app_dir: Path, capsys: pytest.CaptureFixture[str], source: str, shown: str
 ) -> None:
-    (place / "fnd_bad.py").write_text(source)
+    (app_dir / "fnd_bad.py").write_text(source)
     with pytest.raises(AppLoadError, match="see above") as caught:
-        find_app("fnd_bad:app", place)
-    told = capsys.readouterr().err
-    assert shown in told
-    assert "fnd_bad.py" in told
-    assert "rota/cli" not in told
+        find_app("fnd_bad:app", app_dir)
+    stderr = capsys.readouterr().err
+    assert shown in stderr
+    assert "fnd_bad.py" in stderr
+    assert "rota/cli" not in stderr
     assert caught.value.exit_code == 1
 
 
-def test_a_module_that_exits_reports_it(place: Path) -> None:
-    (place / "fnd_exits.py").write_text("import sys\nsys.exit(3)\n")
+def test_a_module_that_calls_sys_exit_is_reported(app_dir: Path) -> None:
+    (app_dir / "fnd_exits.py").write_text("import sys\nsys.exit(3)\n")
     with pytest.raises(AppLoadError, match=r"called sys\.exit\(3\)"):
-        find_app("fnd_exits:app", place)
+        find_app("fnd_exits:app", app_dir)
 
 
-def test_a_broken_factory_shows_its_traceback(place: Path, capsys: pytest.CaptureFixture[str]) -> None:
+def test_a_broken_factory_shows_its_traceback(app_dir: Path, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(AppLoadError, match="make_broken\\(\\) failed"):
-        find_app("fnd_shop.tasks:make_broken", place)
+        find_app("fnd_shop.tasks:make_broken", app_dir)
     assert "in the factory" in capsys.readouterr().err
 
 
@@ -167,15 +167,15 @@ def test_a_worker_of_a_module_that_cannot_be_imported_does_not_start(tmp_path: P
     assert 'shop.py", line 1' in ended.stderr
 
 
-def test_an_app_that_is_not_there_ends_with_status_2_and_one_line(tmp_path: Path) -> None:
+def test_a_missing_app_exits_with_status_2_and_one_line(tmp_path: Path) -> None:
     ended = run("worker", "--app", "nowhere:app", cwd=tmp_path)
     assert ended.returncode == 2
     assert ended.stderr.count("\n") == 1
     assert str(tmp_path) in ended.stderr
 
 
-def test_the_app_is_named_by_option_or_variable_before_or_after_the_command(place: Path) -> None:
-    (place / "queue.py").unlink()  # `python -m` would take it for Python's own
+def test_the_app_is_named_by_option_or_variable_before_or_after_the_command(app_dir: Path) -> None:
+    (app_dir / "queue.py").unlink()  # `python -m` would take it for Python's own
     for args, env in (
         (("stats", "--app", "fnd_single:app"), {}),
         (("--app", "fnd_single:app", "stats"), {}),
@@ -184,7 +184,7 @@ def test_the_app_is_named_by_option_or_variable_before_or_after_the_command(plac
         (("stats", "--url", "memory://"), {"ROTA_APP": "nowhere:app"}),
         (("stats", "--app", "fnd_inner.tasks:app", "--app-dir", "src"), {}),
     ):
-        ended = run(*args, cwd=place, env=environment(**env))
+        ended = run(*args, cwd=app_dir, env=environment(**env))
         assert (ended.returncode, ended.stderr) == (0, "")
 
 

@@ -29,7 +29,7 @@ def charge_apart(where: str) -> None:
     charge(where)
 
 """
-PLACES = ("thread", "process")
+RUNNERS = ("thread", "process")
 QUEUE = """
 import atexit, queue
 records = queue.Queue()
@@ -52,8 +52,8 @@ sentry_sdk.init(transport=Local(), integrations=[logs], default_integrations=Fal
 def output(folder: Path, setup: str, *options: str) -> str:
     (folder / "tasks.py").write_text(TASKS.format(setup=setup))
     with Rota(f"sqlite:///{folder}/jobs.db") as app:
-        for name, place in zip(("tasks.charge", "tasks.charge_apart"), PLACES, strict=True):
-            app.named(name).using(max_attempts=1).enqueue(place)
+        for name, runner in zip(("tasks.charge", "tasks.charge_apart"), RUNNERS, strict=True):
+            app.named(name).using(max_attempts=1).enqueue(runner)
     command = [sys.executable, "-m", "rota", "worker", "--app", "tasks:app", "--burst", *options]
     run = warm.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=120, check=True)
     return run.stdout
@@ -63,9 +63,9 @@ def output(folder: Path, setup: str, *options: str) -> str:
 def test_basic_config_gets_the_lines_of_tasks_and_their_failures(tmp_path: Path) -> None:
     assert output(tmp_path, 'logging.basicConfig(filename="app.log", level="DEBUG")') == ""
     written = (tmp_path / "app.log").read_text()
-    for place in PLACES:
-        assert written.count(f"DEBUG:shop:detail in {place}") == 1
-        assert written.count(f"ConnectionError: no bank in {place}") == 1
+    for runner in RUNNERS:
+        assert written.count(f"DEBUG:shop:detail in {runner}") == 1
+        assert written.count(f"ConnectionError: no bank in {runner}") == 1
 
 
 @pytest.mark.slow
@@ -81,21 +81,21 @@ def test_basic_config_gets_the_lines_of_tasks_and_their_failures(tmp_path: Path)
 )
 def test_nothing_is_printed_twice(tmp_path: Path, setup: str) -> None:
     text = output(tmp_path, setup)
-    for place in PLACES:
-        assert text.count(f"charging in {place}") == text.count(f"ConnectionError: no bank in {place}") == 1
+    for runner in RUNNERS:
+        assert text.count(f"charging in {runner}") == text.count(f"ConnectionError: no bank in {runner}") == 1
 
 
 @pytest.mark.slow
 def test_a_level_without_a_handler_applies_to_rotas_format(tmp_path: Path) -> None:
     text = output(tmp_path, "logging.getLogger().setLevel('DEBUG')")
-    assert all(f"shop: detail in {place}  [" in text for place in PLACES)
+    assert all(f"shop: detail in {runner}  [" in text for runner in RUNNERS)
 
 
 @pytest.mark.slow
 def test_sentry_gets_each_record_once(tmp_path: Path) -> None:
     text = output(tmp_path, SENTRY)
-    for place in PLACES:
-        assert text.count(f"sentry: charging in {place}") == text.count(f"on attempt 1: no bank in {place}\n") == 1
+    for runner in RUNNERS:
+        assert text.count(f"sentry: charging in {runner}") == text.count(f"on attempt 1: no bank in {runner}\n") == 1
 
 
 @pytest.mark.slow
@@ -105,7 +105,7 @@ def test_a_chosen_format_and_level_apply_in_every_process(tmp_path: Path, setup:
     lines = [json.loads(line) for line in text.splitlines()]
     assert [line["event"] for line in lines if "event" in line] == ["failed", "failed"]
     assert any(line["message"] == "stopped" for line in lines)
-    for place in PLACES:
-        [line] = [line for line in lines if line["message"] == f"charging in {place}"]
+    for runner in RUNNERS:
+        [line] = [line for line in lines if line["message"] == f"charging in {runner}"]
         assert (line["extra"]["id"], line["extra"]["lock"][:7], len(line["id"])) == ([1], "<object", 36)
         assert "in charge" in line["stack"]

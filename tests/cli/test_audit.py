@@ -75,9 +75,9 @@ def test_records_of_one_instant_are_all_kept_for_thirty_days(shop):
     day, id = 86_400 * SECOND, shop.app.send("t").id
     for user in ("ada", "bo"):
         audit.record(shop.app.store, user, "dashboard", "retry", "retried 1 job", 100 * day, ids=[id])
-    assert [each.user for each in audit.records(shop.app.store, 5, None, 129 * day)] == ["bo", "ada"]
+    assert [each.user for each in audit.records(shop.app.store, limit=5, before=None, now=129 * day)] == ["bo", "ada"]
     roll_up_pending(shop.app.store, None, 131 * day)
-    assert audit.records_of_job(shop.app.store, id) == audit.records(shop.app.store, 5, None, 101 * day) == []
+    assert audit.records_of_job(shop.app.store, id) == audit.records(shop.app.store, limit=5, before=None, now=101 * day) == []
 
 
 @pytest.mark.parametrize("how", [("--failing",), ("--failing", "--followers"), ("--status", "queued")])
@@ -116,7 +116,7 @@ def test_a_page_has_each_record_once_whatever_its_age(url):
         for at in reversed(times):
             audit.record(app.store, "ada", "dashboard", "retry", "retried 1 job", at, ids=[id])
         for job in (None, id):
-            assert [each.at for each in audit.records(app.store, 10, None, now, job)] == times
+            assert [each.at for each in audit.records(app.store, limit=10, before=None, now=now, job=job)] == times
             assert [each.at for each in audit.records(app.store, 3, times[2], now, job)] == times[3:6]
 
 
@@ -136,7 +136,7 @@ def test_a_record_is_continued_only_by_its_user_and_action(url, user, action):
     with Rota(url) as app:
         at = audit.record(app.store, "ada", "dashboard", "delete", "first", SECOND, jobs=2)
         audit.record(app.store, user, "dashboard", action, "second", 2 * SECOND, jobs=1, continues=at)
-        assert [(each.description, each.jobs) for each in audit.records(app.store, 5, None, 3 * SECOND)] == [
+        assert [(each.description, each.jobs) for each in audit.records(app.store, limit=5, before=None, now=3 * SECOND)] == [
             ("second", 1),
             ("first", 2),
         ]

@@ -34,7 +34,9 @@ def test_a_retry_gives_a_job_that_lost_all_its_workers_its_attempts_again(url: s
         app.task(name="t", max_attempts=2)(lambda: None)
         by_id, by_filter = app.send("t"), app.named("t").using(queue="other").enqueue()
         for job in (by_id, by_filter, by_id, by_filter):
-            worker = WorkerRow(new_id(), "w", "here", 1, None, ["t"], 1, SECOND, "1")
+            worker = WorkerRow(
+                new_id(), "w", host="here", pid=1, queues=None, tasks=["t"], concurrency=1, lease=SECOND, version="1"
+            )
             long_ago = machine_now() - 3600 * SECOND
             app.store.join(worker, long_ago)
             assert len(app.store.claim(ClaimRequest(worker.id, (job.queue,), 1), long_ago)) == 1
@@ -52,8 +54,8 @@ def test_a_retry_gives_a_job_that_lost_all_its_workers_its_attempts_again(url: s
 
 
 def test_json_reports_each_jobs_state_before_and_after(shop: Shop, call: Call) -> None:
-    told = call.json("jobs", "delete", shop.greeted.id, NOWHERE, status=1)
-    assert told == {
+    report = call.json("jobs", "delete", shop.greeted.id, NOWHERE, status=1)
+    assert report == {
         "changed": [
             {"id": shop.greeted.id, "before": "succeeded", "after": None},
             {"id": NOWHERE, "before": None, "after": None},
@@ -80,21 +82,21 @@ def test_a_retry_is_refused_while_another_has_the_key(shop: Shop, call: Call) ->
     call("jobs", "retry", shop.later.id)
 
 
-def test_a_filter_counts_and_asks(shop: Shop, call: Call) -> None:
-    told = call("jobs", "retry", "--queue", "bills", input="n\n", status=1)
-    assert "Retry 2 jobs (2 failed)" in told
-    assert "nothing was changed" in told
+def test_a_change_by_filter_counts_the_jobs_and_asks_for_confirmation(shop: Shop, call: Call) -> None:
+    output = call("jobs", "retry", "--queue", "bills", input="n\n", status=1)
+    assert "Retry 2 jobs (2 failed)" in output
+    assert "nothing was changed" in output
     assert shop.refused[0].refresh().status is State.FAILED
     assert "retried 2 of 2 jobs" in call("jobs", "retry", "--queue", "bills", input="y\n")
     assert shop.refused[0].refresh().status is State.QUEUED
 
 
-def test_yes_does_not_ask(shop: Shop, call: Call) -> None:
-    told = call.json("jobs", "cancel", "--status", "queued", "--status", "scheduled", "--yes")
-    assert {each["id"] for each in told["changed"]} == {shop.waiting.id, shop.later.id}
+def test_yes_skips_the_confirmation(shop: Shop, call: Call) -> None:
+    report = call.json("jobs", "cancel", "--status", "queued", "--status", "scheduled", "--yes")
+    assert {each["id"] for each in report["changed"]} == {shop.waiting.id, shop.later.id}
 
 
-def test_nobody_to_ask_changes_nothing(shop: Shop, call: Call) -> None:
+def test_an_unanswered_confirmation_changes_nothing(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "delete", "--status", "failed", input="")
     assert result.exit_code == 1
     assert "pass --yes" in result.stderr
@@ -102,29 +104,29 @@ def test_nobody_to_ask_changes_nothing(shop: Shop, call: Call) -> None:
 
 
 @pytest.mark.parametrize("verb", ["retry", "cancel", "delete"])
-def test_neither_ids_nor_a_filter_is_wrong_usage(shop: Shop, call: Call, verb: str) -> None:
+def test_a_change_without_ids_or_a_filter_is_a_usage_error(shop: Shop, call: Call, verb: str) -> None:
     assert f"no jobs selected to {verb}" in call.result("jobs", verb, "--yes").stderr
     call("jobs", verb, "--yes", status=2)
     call("jobs", verb, shop.waiting.id, "--queue", "mail", status=2)
 
 
-def test_without_a_status_a_retry_takes_failed_jobs_alone(shop: Shop, call: Call) -> None:
+def test_without_a_status_retry_selects_only_failed_jobs(shop: Shop, call: Call) -> None:
     assert "no matching jobs" in call("jobs", "retry", "--queue", "mail", "--yes")
     assert shop.greeted.refresh().status is State.SUCCEEDED
 
 
-def test_without_a_status_a_cancel_takes_what_is_not_finished(shop: Shop, call: Call) -> None:
+def test_without_a_status_cancel_selects_only_unfinished_jobs(shop: Shop, call: Call) -> None:
     assert "cancelled 2 of 2 jobs" in call("jobs", "cancel", "--queue", "mail", "--yes")
     assert shop.greeted.refresh().status is State.SUCCEEDED
 
 
-def test_filters_may_stand_before_the_verb(shop: Shop, call: Call) -> None:
+def test_filters_may_precede_the_subcommand(shop: Shop, call: Call) -> None:
     call("jobs", "--queue", "bills", "--status", "failed", "delete", "--yes")
     assert {job["queue"] for job in call.json("jobs")["jobs"]} == {"mail"}
 
 
 @pytest.mark.all_stores
-def test_a_key_is_a_filter(shop: Shop, call: Call) -> None:
+def test_jobs_are_selected_by_unique_key(shop: Shop, call: Call) -> None:
     assert "cancelled 1 of 1 job" in call("jobs", "cancel", "--key", "later", "--yes")
 
 
@@ -135,16 +137,16 @@ def test_many_jobs_are_changed_in_steps(shop: Shop, call: Call) -> None:
 
 
 def test_jobs_named_by_id_are_edited(shop: Shop, call: Call) -> None:
-    said = call("jobs", "edit", shop.waiting.id, "--priority", "5", "--queue", "post", "--run-at", "2100-01-31T09:00+01:00")
-    assert said == f"{shop.waiting.id}  edited (was queued, is scheduled)\n"
+    output = call("jobs", "edit", shop.waiting.id, "--priority", "5", "--queue", "post", "--run-at", "2100-01-31T09:00+01:00")
+    assert output == f"{shop.waiting.id}  edited (was queued, is scheduled)\n"
     row = shop.waiting.refresh().row
     assert (row.priority, row.queue, row.state) == (5, "post", State.SCHEDULED)
     assert shop.waiting.run_at.isoformat() == "2100-01-31T08:00:00+00:00"
-    told = call.json("jobs", "edit", shop.waiting.id, "--delay", "0")
-    assert told == {"changed": [{"id": shop.waiting.id, "before": "scheduled", "after": "queued"}], "next": None}
+    report = call.json("jobs", "edit", shop.waiting.id, "--delay", "0")
+    assert report == {"changed": [{"id": shop.waiting.id, "before": "scheduled", "after": "queued"}], "next": None}
 
 
-def test_an_edit_that_lacks_something_reports_with_which_options_of_its_own(shop: Shop, call: Call) -> None:
+def test_an_edit_without_changes_or_a_selection_names_the_missing_options(shop: Shop, call: Call) -> None:
     result = call.result("jobs", "edit", shop.waiting.id)
     assert (result.exit_code, "nothing to change: pass --priority, --queue, --delay or --run-at" in result.stderr) == (2, True)
     result = call.result("jobs", "edit", "--priority", "5")
@@ -160,7 +162,7 @@ def test_a_job_that_is_finished_or_unknown_is_not_edited(shop: Shop, call: Call)
 
 
 @pytest.mark.all_stores
-def test_a_filter_names_what_waits_by_the_queue_that_it_is_on(shop: Shop, call: Call) -> None:
+def test_from_queue_selects_the_jobs_to_edit(shop: Shop, call: Call) -> None:
     assert "edited 2 of 2 jobs" in call("jobs", "edit", "--from-queue", "mail", "--queue", "post", "--yes")
     assert {shop.waiting.refresh().queue, shop.later.refresh().queue} == {"post"}
     assert "edited 1 of 1 job" in call("jobs", "--queue", "post", "--status", "queued", "edit", "--priority", "2", "--yes")
@@ -176,29 +178,29 @@ def test_jobs_edit_refuses_missing_or_invalid_options(shop: Shop, call: Call, op
 
 def test_a_dry_run_only_counts(shop: Shop, call: Call) -> None:
     assert call("jobs", "retry", "--queue", "bills", "--dry-run") == "would retry 2 jobs (2 failed)\n"
-    told = call.json("jobs", "cancel", "--queue", "mail", "--dry-run")
-    assert (told["dry_run"], told["total"], told["jobs"]["queued"], told["jobs"]["scheduled"]) == (True, 2, 1, 1)
+    report = call.json("jobs", "cancel", "--queue", "mail", "--dry-run")
+    assert (report["dry_run"], report["total"], report["jobs"]["queued"], report["jobs"]["scheduled"]) == (True, 2, 1, 1)
     assert "no matching jobs" in call("jobs", "delete", "--task", "nothing", "--dry-run")
     assert shop.refused[0].refresh().status is State.FAILED
 
 
-def test_a_dry_run_by_ids_reports_what_would_become_of_each(shop: Shop, call: Call) -> None:
-    said = call("jobs", "edit", shop.waiting.id, shop.greeted.id, NOWHERE, "--priority", "1", "--dry-run").splitlines()
-    assert said[0] == f"{shop.waiting.id}  would be edited (is queued)"
-    assert said[1] == f"{shop.greeted.id}  would be skipped (is succeeded)"
-    assert said[2] == f"{NOWHERE}  would be skipped (there is no such job)"
+def test_a_dry_run_by_ids_reports_the_effect_on_each_job(shop: Shop, call: Call) -> None:
+    lines = call("jobs", "edit", shop.waiting.id, shop.greeted.id, NOWHERE, "--priority", "1", "--dry-run").splitlines()
+    assert lines[0] == f"{shop.waiting.id}  would be edited (is queued)"
+    assert lines[1] == f"{shop.greeted.id}  would be skipped (is succeeded)"
+    assert lines[2] == f"{NOWHERE}  would be skipped (there is no such job)"
     assert shop.waiting.refresh().priority == 0
     assert call.json("jobs", "cancel", shop.waiting.id, "--dry-run")["total"] == 1
 
 
-def test_without_a_terminal_a_line_now_and_then_reports_how_far_it_is(shop: Shop, call: Call) -> None:
+def test_progress_is_printed_as_lines_without_a_terminal(shop: Shop, call: Call) -> None:
     shop.greet.enqueue_many((str(number),) for number in range(10_100))
     result = call.result("jobs", "edit", "--status", "queued", "--priority", "3", "--yes")
     assert result.stderr.splitlines() == ["edit: 5000 of 10101 processed", "edit: 10000 of 10101 processed"]
     assert result.stdout == "edited 10101 of 10101 jobs\n"
 
 
-def test_an_interrupted_change_reports_how_to_go_on(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_interrupted_change_reports_how_to_resume(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     jobs = shop.greet.enqueue_many((str(number),) for number in range(1_200))
     real, calls = admin_jobs.edit, []
 
@@ -213,8 +215,8 @@ def test_an_interrupted_change_reports_how_to_go_on(shop: Shop, call: Call, monk
         result = call.result("jobs", "edit", "--status", "queued", "--priority", "3", "--yes")
     assert result.exit_code == 130
     assert result.stderr == f"edited 1000 of 1201 jobs; resume with --before {jobs[200].id}\n"
-    said = call("jobs", "edit", "--status", "queued", "--priority", "3", "--yes", "--before", jobs[200].id)
-    assert said == "edited 201 of 201 jobs\n"
+    output = call("jobs", "edit", "--status", "queued", "--priority", "3", "--yes", "--before", jobs[200].id)
+    assert output == "edited 201 of 201 jobs\n"
     assert {job.priority for job in shop.app.jobs(status="queued", limit=2_000)} == {3}
 
 
@@ -226,8 +228,8 @@ def test_a_bulk_change_with_before_counts_only_the_remaining_jobs(shop: Shop, ca
     jobs += shop.greet.enqueue_many((str(number),) for number in range(3))
     jobs += [shop.greet.using(key="two").enqueue("Eve")]
     left = 1 if "--key" in filter else 3
-    said = call("jobs", "cancel", *filter, "--before", jobs[3].id, "--dry-run")
-    assert said == f"would cancel {left} job{'s' if left > 1 else ''} ({left} queued)\n"
+    output = call("jobs", "cancel", *filter, "--before", jobs[3].id, "--dry-run")
+    assert output == f"would cancel {left} job{'s' if left > 1 else ''} ({left} queued)\n"
     result = call.result("jobs", "cancel", *filter, "--before", jobs[3].id, input="y\n")
     assert f"Cancel {left} job" in result.stdout
     assert result.stdout.endswith(f"cancelled {left} of {left} job{'s' if left > 1 else ''}\n")
@@ -236,7 +238,7 @@ def test_a_bulk_change_with_before_counts_only_the_remaining_jobs(shop: Shop, ca
     assert "no queue is named 'mial'" in call.result("jobs", "cancel", "--queue", "mial", "--before", jobs[0].id).stderr
 
 
-def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
+def test_skipped_jobs_are_reported_apart_from_jobs_that_no_longer_match(
     shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     again = [bill.retry() for bill in shop.refused] and shop.app.drain() and shop.greet.using(key="later").enqueue("Eve")
@@ -244,13 +246,13 @@ def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
     shop.later.cancel()
     shop.greet.using(key="later").enqueue("Eve")
 
-    def answer(*_: Any, **__: Any) -> bool:
+    def confirm(*_: Any, **__: Any) -> bool:
         shop.refused[0].delete()
         return True
 
-    monkeypatch.setattr("click.confirm", answer)
-    said = call("jobs", "retry", "--status", "failed", "--status", "cancelled")
-    assert said.splitlines() == [
+    monkeypatch.setattr("click.confirm", confirm)
+    output = call("jobs", "retry", "--status", "failed", "--status", "cancelled")
+    assert output.splitlines() == [
         "retried 2 of 4 jobs",
         "  1 skipped: they changed state, or another unfinished job has their unique key",
         "  1 fewer than were counted: they have run or changed since",
@@ -261,10 +263,10 @@ def test_only_what_was_looked_at_and_not_changed_is_reported_to_have_stayed(
 def test_jobs_that_arrive_during_the_confirmation_stay(shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch) -> None:
     new = []
 
-    def answer(*_: Any, **__: Any) -> bool:
+    def confirm(*_: Any, **__: Any) -> bool:
         new.append(shop.greet.enqueue("Eve"))
         return True
 
-    monkeypatch.setattr("click.confirm", answer)
+    monkeypatch.setattr("click.confirm", confirm)
     assert "cancelled 1 of 1 job" in call("jobs", "cancel", "--status", "queued")
     assert (shop.waiting.refresh().status, new[0].status) == (State.CANCELLED, State.QUEUED)

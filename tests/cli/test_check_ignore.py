@@ -68,7 +68,9 @@ def test_an_unknown_name_raises(app: Rota, ignore: str) -> None:
 
 def test_a_warning_that_its_store_does_not_name_is_called_store() -> None:
     health = StoreHealth(0, ["the disk is slow"], {})
-    [problem] = problems([], [], {}, health.warnings, WaitLimits(), 0, names=health.names)
+    [problem] = problems(
+        counts=[], workers=[], running={}, warnings=health.warnings, max_wait=WaitLimits(), now=0, names=health.names
+    )
     assert (problem.name, problem.text) == ("store", "the disk is slow")
 
 

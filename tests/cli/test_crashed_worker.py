@@ -1,4 +1,4 @@
-"""A worker beside a program that fell is told by the commands that look."""
+"""Commands report an embedded worker that has crashed."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def crashed(call: Call, url: str) -> None:
 
 
 @pytest.mark.usefixtures("crashed")
-def test_check_and_workers_report_it(call: Call) -> None:
+def test_check_stats_and_workers_report_a_crashed_embedded_worker(call: Call) -> None:
     assert "fallen: the embedded worker web-1 crashed (OSError: the log is full); it is down" in call("check", status=1)
     assert "crashed" in call("stats")
     assert "crashed" in call("workers")

@@ -1,4 +1,4 @@
-"""The demo adds up, and leaves nothing behind."""
+"""The demo accounts for every job and leaves no files behind."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from support.stores import only_full
 
 
 @pytest.mark.slow
-def test_the_demo_in_a_pipe_adds_up_and_ends_by_itself(tmp_path: Path) -> None:
+def test_the_demo_in_a_pipe_accounts_for_every_job_and_exits(tmp_path: Path) -> None:
     env = environment(TMPDIR=str(tmp_path), PYTHONIOENCODING="ascii:strict")
     ended = run("demo", "--seconds", "2", cwd=tmp_path, env=env)
     assert ended.returncode == 0, ended.stdout + ended.stderr
@@ -84,11 +84,11 @@ def test_an_interrupted_demo_ends_its_workers_without_a_traceback(tmp_path: Path
 
 @pytest.mark.parametrize(("columns", "encoding"), [only_full(110, "utf-8"), (60, "ascii:strict")])
 @pytest.mark.slow
-def test_the_demo_on_a_terminal_draws_what_happens(tmp_path: Path, columns: int, encoding: str) -> None:
+def test_the_demo_on_a_terminal_shows_its_live_view(tmp_path: Path, columns: int, encoding: str) -> None:
     env = environment(TMPDIR=str(tmp_path), TERM="xterm-256color", PYTHONIOENCODING=encoding)
-    told = on_terminal("demo", "--seconds", "1", cwd=tmp_path, env=env, columns=columns)
+    output = on_terminal("demo", "--seconds", "1", cwd=tmp_path, env=env, columns=columns)
     for part in ("a shop's afternoon", "succeeded", "workers and reports", "everything adds up", "Next:"):
-        assert part in told
+        assert part in output
 
 
 @pytest.mark.slow
@@ -104,67 +104,81 @@ def test_memory_is_refused(tmp_path: Path) -> None:
     assert run("demo", "--url", "memory://", cwd=tmp_path).returncode == 2
 
 
-def books() -> tuple[Expectations, list[JobRow], list[Effect]]:
-    """A small afternoon in which everything adds up."""
+def consistent_records() -> tuple[Expectations, list[JobRow], list[Effect]]:
+    """The records of a short demo run that passes every check."""
     kept = Expectations(calls=4, deduplicated=1, crashed=["crash"], backlog=["mail"], express=["express"])
     kept.expected = {"express": State.SUCCEEDED, "mail": State.SUCCEEDED, "crash": State.FAILED}
     rows = [row("express"), row("mail"), row("crash", State.FAILED, "worker lost: gone")]
-    effects = [began("express", 1), did("express", 2), began("mail", 3), did("mail", 4), began("crash", 5)]
+    effects = [began("express", 1), completed("express", 2), began("mail", 3), completed("mail", 4), began("crash", 5)]
     return kept, rows, effects
 
 
 def row(id: str, state: State = State.SUCCEEDED, reason: str | None = None) -> JobRow:
-    return JobRow(id, "demo.x", "demo-mail", state, 0, 0, 0, 1, 0, 5, "{}", finished_at=10, reason=reason)
+    return JobRow(
+        id,
+        "demo.x",
+        "demo-mail",
+        state,
+        priority=0,
+        due=0,
+        created_at=0,
+        claim=1,
+        excused=0,
+        max_attempts=5,
+        args="{}",
+        finished_at=10,
+        reason=reason,
+    )
 
 
 def began(job: str, at: int) -> Effect:
-    return Effect(job, "demo.x", 1, False, at)
+    return Effect(job, "demo.x", attempt=1, completed=False, at=at)
 
 
-def did(job: str, at: int) -> Effect:
-    return Effect(job, "demo.x", 1, True, at)
+def completed(job: str, at: int) -> Effect:
+    return Effect(job, "demo.x", attempt=1, completed=True, at=at)
 
 
-def wrong(kept: Expectations, rows: list[JobRow], effects: list[Effect], lost: str = "crash") -> int:
+def failed_checks(kept: Expectations, rows: list[JobRow], effects: list[Effect], lost: str = "crash") -> int:
     return sum(1 for each in run_checks(kept, rows, effects, {lost}) if not each.passed)
 
 
 @pytest.mark.slow
-def test_sums_that_add_up_hold() -> None:
-    assert wrong(*books()) == 0
+def test_consistent_records_have_no_discrepancy() -> None:
+    assert failed_checks(*consistent_records()) == 0
 
 
 @pytest.mark.slow
 def test_a_crashing_job_that_failed_for_another_reason_is_noticed() -> None:
-    assert wrong(*books(), lost="another") == 1
+    assert failed_checks(*consistent_records(), lost="another") == 1
 
 
 @pytest.mark.slow
 def test_a_job_that_vanished_is_noticed() -> None:
-    kept, rows, effects = books()
-    assert wrong(kept, rows[1:], effects) > 0
+    kept, rows, effects = consistent_records()
+    assert failed_checks(kept, rows[1:], effects) > 0
 
 
 @pytest.mark.slow
 def test_work_done_twice_is_noticed() -> None:
-    kept, rows, effects = books()
-    assert wrong(kept, rows, [*effects, did("mail", 6)]) > 0
+    kept, rows, effects = consistent_records()
+    assert failed_checks(kept, rows, [*effects, completed("mail", 6)]) > 0
 
 
 @pytest.mark.slow
 def test_work_of_a_failed_job_is_noticed() -> None:
-    kept, rows, effects = books()
-    assert wrong(kept, rows, [*effects, did("crash", 6)]) > 0
+    kept, rows, effects = consistent_records()
+    assert failed_checks(kept, rows, [*effects, completed("crash", 6)]) > 0
 
 
 @pytest.mark.slow
-def test_a_task_function_after_the_end_is_noticed() -> None:
-    kept, rows, effects = books()
-    assert wrong(kept, rows, [*effects, began("mail", time.time_ns())]) > 0
+def test_a_task_function_that_starts_after_its_job_finished_is_noticed() -> None:
+    kept, rows, effects = consistent_records()
+    assert failed_checks(kept, rows, [*effects, began("mail", time.time_ns())]) > 0
 
 
 @pytest.mark.slow
 def test_a_call_that_is_not_accounted_for_is_noticed() -> None:
-    kept, rows, effects = books()
+    kept, rows, effects = consistent_records()
     kept.calls += 1
-    assert wrong(kept, rows, effects) > 0
+    assert failed_checks(kept, rows, effects) > 0

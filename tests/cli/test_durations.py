@@ -1,4 +1,4 @@
-"""Spans of time, as they are written and read."""
+"""Parsing and formatting durations."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from rota._utils.durations import format_duration, parse_duration
         ("0.5", 0.5),
     ],
 )
-def test_a_span_is_read(text: str, span: float) -> None:
+def test_a_duration_is_parsed(text: str, span: float) -> None:
     assert parse_duration(text) == pytest.approx(span)
 
 
@@ -46,5 +46,5 @@ def test_an_invalid_duration_is_refused_with_examples(text: str) -> None:
         (176_400, "2 days 1 h"),
     ],
 )
-def test_a_span_is_reported_in_two_units_at_most(span: float, text: str) -> None:
+def test_a_duration_is_formatted_with_at_most_two_units(span: float, text: str) -> None:
     assert format_duration(span) == text

@@ -42,7 +42,7 @@ def test_patching_threads_too_late_ends_the_worker_with_the_fix(tmp_path: Path, 
     [([], "thread=False, queue=False"), (["gevent.monkey", "--module"], "")],
     ids=["threads left alone", "patched first"],
 )
-def test_other_patching_works(tmp_path: Path, launcher: list[str], options: str) -> None:
+def test_patching_first_or_without_threads_works(tmp_path: Path, launcher: list[str], options: str) -> None:
     (tmp_path / "tasks.py").write_text(TASKS.format(options=options) + "app = make()")
     command = [sys.executable, "-m", *launcher, "rota", "worker", "--app", "tasks:app"]
     with (

@@ -52,7 +52,7 @@ def fail():
 
 
 @pytest.mark.parametrize(("how", "number"), list(zip(CHANGES, [signal.SIGINT, signal.SIGTERM] * 3, strict=False)))
-def test_a_signal_between_a_commit_and_its_record_waits(shop, call, ids, monkeypatch, how, number):
+def test_a_signal_after_a_commit_is_deferred_until_the_audit_record_is_written(shop, call, ids, monkeypatch, how, number):
     before_call(monkeypatch, jobs, "was_applied", [51], lambda: signal.raise_signal(number))  # after the second commit
     result = call.result("jobs", *CHANGES[how], *(ids if how == "ids" else ()), "--yes")
     [record] = shop.app.audit_log()

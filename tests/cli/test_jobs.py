@@ -18,7 +18,7 @@ JOB = {
 }  # fmt: skip
 
 
-def test_jobs_are_listed_the_newest_first(shop: Shop, call: Call) -> None:
+def test_jobs_are_listed_newest_first(shop: Shop, call: Call) -> None:
     ids = [line.split()[0] for line in call("jobs").splitlines()[1:]]
     assert ids == sorted(ids, reverse=True)
     assert len(ids) == 6
@@ -43,7 +43,7 @@ def test_an_empty_filter_does_not_widen_a_change(shop: Shop, call: Call, option:
 
 
 @pytest.mark.all_stores
-def test_pages_follow_one_another(shop: Shop, call: Call) -> None:
+def test_pages_list_each_job_once(shop: Shop, call: Call) -> None:
     seen = []
     before: list[str] = []
     while True:
@@ -80,8 +80,8 @@ def test_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
 
 
 @pytest.mark.all_stores
-def test_show_reports_everything(shop: Shop, call: Call) -> None:
-    told = call("jobs", "show", shop.refused[0].id)
+def test_show_prints_a_jobs_fields_arguments_and_attempts(shop: Shop, call: Call) -> None:
+    output = call("jobs", "show", shop.refused[0].id)
     for part in (
         shop.refused[0].id,
         "shop.bill",
@@ -93,13 +93,13 @@ def test_show_reports_everything(shop: Shop, call: Call) -> None:
         "attempt 1: failed",
         f"rota jobs retry {shop.refused[0].id}",
     ):
-        assert part in told
+        assert part in output
 
 
 def test_suggested_commands_can_be_copied(shop: Shop, call: Call, url: str) -> None:
     failed = shop.refused[0].id
-    place = "…" if "@" in url else shlex.quote(url)
-    assert f"rota jobs retry {failed} --url {place}  (" in call("jobs", "show", failed, "--url", url)
+    shown_url = "…" if "@" in url else shlex.quote(url)
+    assert f"rota jobs retry {failed} --url {shown_url}  (" in call("jobs", "show", failed, "--url", url)
 
 
 def test_show_reports_a_jobs_context(url: str, call: Call) -> None:
@@ -114,8 +114,8 @@ def test_show_reports_a_jobs_context(url: str, call: Call) -> None:
 
 
 def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call) -> None:
-    told = call.json("jobs", "show", shop.refused[0].id)
-    assert set(told) == JOB | {
+    shown = call.json("jobs", "show", shop.refused[0].id)
+    assert set(shown) == JOB | {
         "attempts",
         "parents",
         "steps",
@@ -128,7 +128,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "expired",
         "unread",
     }
-    (attempt,) = told["attempts"]
+    (attempt,) = shown["attempts"]
     assert set(attempt) == {"attempt", "outcome", "cause", "ended_at", "took", "worker", "error"}
     assert attempt["outcome"] == "failed"
     assert attempt["error"]["message"] == "order 1 was refunded"
@@ -136,15 +136,15 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
 
 
 def test_explain_reports_why_a_job_is_not_running(shop: Shop, call: Call) -> None:
-    told = call("jobs", "explain", shop.later.id)
-    assert told.startswith("shop.greet  scheduled\n  It is due at ")
-    assert "No worker is alive" in told
+    output = call("jobs", "explain", shop.later.id)
+    assert output.startswith("shop.greet  scheduled\n  It is due at ")
+    assert "No worker is alive" in output
     assert "order 1 was refunded" in call("jobs", "explain", shop.refused[0].id[-8:])
 
 
 def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
-    told = call.json("jobs", "explain", shop.waiting.id)
-    assert set(told) == {
+    shown = call.json("jobs", "explain", shop.waiting.id)
+    assert set(shown) == {
         "any_of",
         "id",
         "task",
@@ -165,10 +165,10 @@ def test_explain_as_json_has_the_documented_fields(shop: Shop, call: Call) -> No
         "wait",
         "messages",
     }
-    assert (told["status"], told["ahead"], told["limit"], told["holders"]) == ("queued", 0, None, [])
-    assert told["moved"] is None
-    assert told["sentences"][-2] == "No worker is alive: start one with rota worker."
-    assert "pass --app to see this task's limits" in told["sentences"][-1]
+    assert (shown["status"], shown["ahead"], shown["limit"], shown["holders"]) == ("queued", 0, None, [])
+    assert shown["moved"] is None
+    assert shown["sentences"][-2] == "No worker is alive: start one with rota worker."
+    assert "pass --app to see this task's limits" in shown["sentences"][-1]
 
 
 @pytest.mark.all_stores
@@ -178,20 +178,20 @@ def test_the_end_of_an_id_is_enough(shop: Shop, call: Call) -> None:
 
 
 def test_an_unknown_id_is_refused_in_one_line(shop: Shop, call: Call) -> None:
-    for id, said in (
+    for id, message in (
         ("0198c0de-0000-7000-8000-000000000000", "no job"),
         ("zzzzzz", "no job has an id that ends in"),
         ("a", "too short"),
     ):
         result = call.result("jobs", "show", id)
         assert result.exit_code == 1
-        assert said in result.stderr
+        assert message in result.stderr
         assert result.stderr.count("\n") == 1
 
 
 def test_nothing_in_a_job_can_move_the_cursor_or_begin_a_line(shop: Shop, call: Call) -> None:
     shop.greet.using(delay=60).enqueue("\x1b[2J\nforged line \x07")
-    for told in (call("jobs", "--limit", "1"), call("jobs", "show", call.json("jobs", "--limit", "1")["jobs"][0]["id"])):
-        assert "\x1b" not in told
-        assert "\x07" not in told
-        assert not any(line.startswith("forged") for line in told.splitlines())
+    for output in (call("jobs", "--limit", "1"), call("jobs", "show", call.json("jobs", "--limit", "1")["jobs"][0]["id"])):
+        assert "\x1b" not in output
+        assert "\x07" not in output
+        assert not any(line.startswith("forged") for line in output.splitlines())

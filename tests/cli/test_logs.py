@@ -19,7 +19,7 @@ from rota.tasks.events import Event, EventKind
 
 
 def record(message: object = "%s", *args: object, level: int = logging.INFO, event: Event | None = None) -> logging.LogRecord:
-    made = logging.LogRecord("rota", level, __file__, 1, message, args, None)
+    made = logging.LogRecord("rota", level, __file__, lineno=1, msg=message, args=args, exc_info=None)
     if event is not None:
         made.rota = event
     return made
@@ -27,11 +27,21 @@ def record(message: object = "%s", *args: object, level: int = logging.INFO, eve
 
 def event(kind: EventKind, reason: str | None = None, wait: int | None = None) -> Event:
     took = 0 if kind in (EventKind.LOST, EventKind.RELEASED) else 1_500
-    return Event(kind, "0198c0de-0000-7000-8000-0000009f3a61", "shop.greet", "mail", 2, 5, took, wait, reason)
+    return Event(
+        kind,
+        "0198c0de-0000-7000-8000-0000009f3a61",
+        "shop.greet",
+        "mail",
+        attempt=2,
+        max_attempts=5,
+        took=took,
+        wait=wait,
+        reason=reason,
+    )
 
 
 @pytest.mark.parametrize(
-    ("told", "line"),
+    ("outcome", "line"),
     [
         (event(EventKind.SUCCEEDED), "ran shop.greet  [9f3a61, 1.5 ms, attempt 2]"),
         (
@@ -47,32 +57,32 @@ def event(kind: EventKind, reason: str | None = None, wait: int | None = None) -
         ),
     ],
 )
-def test_each_outcome_has_its_line(told: Event, line: str) -> None:
-    assert text_formatter(coloured=False)(record(str(told), event=told))[9:] == line
+def test_each_outcome_has_its_line(outcome: Event, line: str) -> None:
+    assert text_formatter(coloured=False)(record(str(outcome), event=outcome))[9:] == line
 
 
 def test_each_of_several_processes_logs_its_name() -> None:
-    told = event(EventKind.RELEASED, "bye")
-    line = text_formatter(coloured=False, process="front-1\u202e")(record(str(told), event=told))
+    outcome = event(EventKind.RELEASED, "bye")
+    line = text_formatter(coloured=False, process="front-1\u202e")(record(str(outcome), event=outcome))
     assert line[8:] == " [front-1\\u202e] released shop.greet: bye  [9f3a61]"
-    assert json.loads(json_formatter("front-1")(record(str(told), event=told)))["process"] == "front-1"
-    assert "process" not in json.loads(json_formatter()(record(str(told), event=told)))
+    assert json.loads(json_formatter("front-1")(record(str(outcome), event=outcome)))["process"] == "front-1"
+    assert "process" not in json.loads(json_formatter()(record(str(outcome), event=outcome)))
 
 
 @pytest.mark.parametrize("kind", list(EventKind))
 @pytest.mark.parametrize(
     "reason", ["two\nlines \x1b[2J \0 \u202e \u2028 日本語", "\ud800", "x" * 100_000], ids=["controls", "surrogate", "long"]
 )
-def test_any_reason_is_one_line(kind: EventKind, reason: str) -> None:
-    told = event(kind, reason)
-    text = text_formatter(coloured=False)(record(str(told), event=told))
+def test_any_reason_is_logged_on_one_line(kind: EventKind, reason: str) -> None:
+    outcome = event(kind, reason)
+    text = text_formatter(coloured=False)(record(str(outcome), event=outcome))
     assert "\n" not in text
     assert not {"\x1b", "\u202e", "\u2028"} & set(text)
-    line = json_line(record(str(told), event=told))
+    line = json_line(record(str(outcome), event=outcome))
     assert "\n" not in line
     assert "\u202e" not in line
-    told_reason = json.loads(line)["reason"]
-    assert (json.loads(line)["event"], told_reason) == (kind, reason if reason != "\ud800" else "\\ud800")
+    logged_reason = json.loads(line)["reason"]
+    assert (json.loads(line)["event"], logged_reason) == (kind, reason if reason != "\ud800" else "\\ud800")
 
 
 def test_a_line_is_coloured_by_its_level() -> None:
@@ -81,12 +91,18 @@ def test_a_line_is_coloured_by_its_level() -> None:
     assert "\x1b" not in line(record("x"))
 
 
-def test_a_trace_is_reported() -> None:
+def test_a_traceback_is_logged_in_text_and_json() -> None:
     try:
         raise ValueError("it broke")
     except ValueError as error:
         made = logging.LogRecord(
-            "rota", logging.ERROR, __file__, 1, "met an error", (), (type(error), error, error.__traceback__)
+            "rota",
+            logging.ERROR,
+            __file__,
+            lineno=1,
+            msg="met an error",
+            args=(),
+            exc_info=(type(error), error, error.__traceback__),
         )
     assert "ValueError: it broke" in text_formatter(coloured=False)(made)
     assert "ValueError: it broke" in json.loads(json_line(made))["trace"]
@@ -124,7 +140,7 @@ def written(stream: io.TextIOBase, *records: logging.LogRecord) -> None:
     writer.stop()
 
 
-def test_lines_come_in_order_and_all_of_them() -> None:
+def test_all_lines_are_written_in_order() -> None:
     stream = io.StringIO()
     written(stream, *(record("line %d", number) for number in range(5_000)))
     assert [int(line.split()[-1]) for line in stream.getvalue().splitlines()] == list(range(5_000))
@@ -150,7 +166,7 @@ class Broken(io.StringIO):
         raise BrokenPipeError
 
 
-def test_a_stream_that_is_gone_is_no_error() -> None:
+def test_a_broken_stream_raises_no_error() -> None:
     written(Broken(), record("one"), record("two"))
 
 
@@ -167,7 +183,7 @@ class Stuck(io.StringIO):
 
 
 @pytest.mark.slow
-def test_a_stream_that_is_stuck_holds_nobody_up_and_what_was_dropped_is_counted() -> None:
+def test_a_blocked_stream_does_not_block_logging_and_dropped_lines_are_counted() -> None:
     stream = Stuck()
     writer = BackgroundHandler(stream, lambda made: str(made.msg))
     for number in range(60_000):
@@ -182,7 +198,7 @@ def test_a_stream_that_is_stuck_holds_nobody_up_and_what_was_dropped_is_counted(
 def test_json_lines_stay_valid_on_a_stream_that_is_not_utf_8(monkeypatch: pytest.MonkeyPatch) -> None:
     written = io.BytesIO()
     monkeypatch.setattr(sys, "stderr", io.TextIOWrapper(written, "cp1252", "backslashreplace"))
-    with worker_logging(None, "json", None, keep=lambda: False) as app_loaded:
+    with worker_logging(level=None, log_format="json", process=None, keep=lambda: False) as app_loaded:
         app_loaded()
         logging.getLogger("rota").warning("ü 世 😀")
     assert json.loads(written.getvalue())["message"] == "ü 世 😀"

@@ -23,47 +23,47 @@ STATES = ["scheduled", "queued", "held", "running", "succeeded", "failed", "canc
 
 @pytest.mark.all_stores
 def test_stats_shows_queues_states_and_the_oldest_wait(shop: Shop, call: Call) -> None:
-    told = call("stats")
-    assert "6 jobs" in told
-    bills = next(line for line in told.splitlines() if line.startswith("bills")).split()
+    output = call("stats")
+    assert "6 jobs" in output
+    bills = next(line for line in output.splitlines() if line.startswith("bills")).split()
     assert bills == ["bills", "-", "-", "-", "-", "2", "-"]
-    assert "The oldest due job has waited" in told
-    assert "No workers are running." in told
+    assert "The oldest due job has waited" in output
+    assert "No workers are running." in output
 
 
 def test_stats_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
-    told = call.json("stats")
-    assert set(told) == {"states", "counts", "oldest_wait", "workers", "store"}
-    assert list(told["states"]) == STATES
-    assert told["states"] == dict.fromkeys(STATES, 0) | {
+    report = call.json("stats")
+    assert set(report) == {"states", "counts", "oldest_wait", "workers", "store"}
+    assert list(report["states"]) == STATES
+    assert report["states"] == dict.fromkeys(STATES, 0) | {
         "scheduled": 1,
         "queued": 1,
         "succeeded": 1,
         "failed": 2,
         "cancelled": 1,
     }
-    assert set(told["counts"][0]) == {"queue", "task", "status", "jobs", "oldest_run_at"}
-    assert sum(count["jobs"] for count in told["counts"]) == 6
-    assert told["oldest_wait"] >= 0
+    assert set(report["counts"][0]) == {"queue", "task", "status", "jobs", "oldest_run_at"}
+    assert sum(count["jobs"] for count in report["counts"]) == 6
+    assert report["oldest_wait"] >= 0
 
 
-def test_stats_of_an_empty_store(call: Call) -> None:
+def test_stats_reports_zero_jobs_for_an_empty_store(call: Call) -> None:
     assert call("stats").startswith("0 jobs in ")
     assert call.json("stats")["oldest_wait"] is None
 
 
 @pytest.mark.all_stores
-def test_check_is_quiet_and_fine_where_all_is_well(call: Call) -> None:
+def test_check_succeeds_when_there_is_no_problem(call: Call) -> None:
     assert call("check") == "all is well\n"
     assert call.json("check") == {"ok": True, "problems": [], "paused": []}
 
 
-def test_check_ends_with_status_1_where_there_is_a_problem(shop: Shop, call: Call) -> None:
+def test_check_exits_with_status_1_when_there_is_a_problem(shop: Shop, call: Call) -> None:
     assert "unserved-queue" in call("check", status=1)
-    told = call.json("check", "--max-wait", "0s", status=1)
-    assert told["ok"] is False
-    assert {"unserved-queue", "waiting"} <= {problem["kind"] for problem in told["problems"]}
-    assert set(told["problems"][0]) == {"kind", "name", "severity", "text", "jobs", "job"}
+    report = call.json("check", "--max-wait", "0s", status=1)
+    assert report["ok"] is False
+    assert {"unserved-queue", "waiting"} <= {problem["kind"] for problem in report["problems"]}
+    assert set(report["problems"][0]) == {"kind", "name", "severity", "text", "jobs", "job"}
     assert "waiting" not in call("check", "--max-wait", "a=b=0s", status=1)
     assert "waiting" in call("check", "--max-wait", "mail=0s", "--max-wait", "100w", status=1)
     for wrong in ("soon", "=5m", "mail="):
@@ -83,7 +83,7 @@ def test_purge_deletes_what_is_old_enough(shop: Shop, call: Call) -> None:
 
 
 @pytest.mark.all_stores
-def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
+def test_purge_without_a_confirmation_spares_jobs_that_expire_after_its_count(
     shop: Shop, call: Call, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     look = retention.prunable
@@ -100,7 +100,7 @@ def test_purge_deletes_no_job_that_comes_of_age_when_nothing_was_to_be_asked(
 
 
 @pytest.mark.all_stores
-def test_purge_of_a_locked_store_is_refused_where_there_is_something_to_delete(shop: Shop, call: Call) -> None:
+def test_purge_of_a_locked_store_is_refused_if_there_are_jobs_to_delete(shop: Shop, call: Call) -> None:
     shop.app.store.acquire_transfer_lock(TransferLock("a move", shop.app.url, "sqlite:////there.db", 1, leaving=True))
     assert "no finished job is old enough" in call("purge")
     assert "no finished job is old enough" in call("purge", "--yes")
@@ -111,13 +111,13 @@ def test_purge_of_a_locked_store_is_refused_where_there_is_something_to_delete(s
 
 
 @pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
-def test_migrate_makes_the_tables_and_may_run_again(call: Call) -> None:
+def test_migrate_creates_the_tables_and_is_idempotent(call: Call) -> None:
     assert "are up to date" in call("migrate")
     assert "are up to date" in call("migrate")
     assert call("jobs") == "no jobs\n"
 
 
-def test_migrate_prints_sql_that_makes_the_tables_and_touches_nothing(tmp_path: Path) -> None:
+def test_migrate_sql_prints_the_schema_and_changes_nothing(tmp_path: Path) -> None:
     ended = run("migrate", "--url", "sqlite:///never.db", "--sql", cwd=tmp_path)
     assert not (tmp_path / "never.db").exists()
     database = sqlite3.connect(":memory:")
@@ -127,7 +127,7 @@ def test_migrate_prints_sql_that_makes_the_tables_and_touches_nothing(tmp_path: 
     assert "rota_jobs" in tables
 
 
-def test_a_file_that_is_not_there_is_not_made_by_a_look(tmp_path: Path) -> None:
+def test_commands_do_not_create_a_missing_sqlite_file(tmp_path: Path) -> None:
     for args in (("jobs",), ("stats",), ("check",), ("purge",), ("jobs", "delete", "--status", "failed", "--yes")):
         ended = run(*args, "--url", "sqlite:///typo.db", cwd=tmp_path)
         assert (ended.returncode, ended.stderr.count("\n")) == (1, 1)
@@ -140,7 +140,7 @@ def test_missing_tables_are_reported_with_the_command_that_creates_them(shared_u
     ended = run("stats", "--url", shared_url, cwd=tmp_path)
     assert ended.returncode == 1
     assert "nothing has been enqueued there yet; `rota migrate` creates it" in ended.stderr
-    assert ("relative to" in ended.stderr) == shared_url.startswith("sqlite:")  # only a file's place depends on the directory
+    assert ("relative to" in ended.stderr) == shared_url.startswith("sqlite:")  # only a file's path depends on the directory
 
 
 def test_bench_without_a_checkout_reports_what_to_do(tmp_path: Path) -> None:
@@ -156,7 +156,7 @@ commands(["bench"])
     assert "clone the repository and run `rota bench`" in ended.stderr
 
 
-def test_where_the_jobs_are_has_to_be_reported(tmp_path: Path) -> None:
+def test_exactly_one_of_app_and_url_is_required(tmp_path: Path) -> None:
     ended = run("stats", cwd=tmp_path)
     assert ended.returncode == 2
     assert "ROTA_URL" in ended.stderr
@@ -172,7 +172,7 @@ def test_a_store_that_cannot_be_used_is_reported_in_one_line(tmp_path: Path) -> 
         assert ended.stdout == ""
 
 
-def test_json_is_json_alone(tmp_path: Path) -> None:
+def test_json_output_is_valid_in_an_ascii_locale(tmp_path: Path) -> None:
     url = "sqlite:///jobs.db"
     run("send", "shop.greet", "é\ud83d\ude00".encode("utf-16", "surrogatepass").decode("utf-16"), "--url", url, cwd=tmp_path)
     ended = run(

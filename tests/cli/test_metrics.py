@@ -14,13 +14,13 @@ from rota.metrics import alert_rules
 from support.prometheus import open_url
 
 
-def test_it_prints_the_metrics(shop, call):
+def test_the_command_prints_the_metrics(shop, call):
     scrape = Scrape(call("metrics"))
     assert scrape("rota_jobs", queue="mail", state="queued") == scrape("rota_queue_demand", queue="mail") == 1
     assert scrape("rota_attempts_total", task="shop.bill", outcome="failed") == 2
 
 
-def test_it_serves_on_loopback_and_reads_the_store_at_each_scrape(shop, url):
+def test_the_server_listens_on_loopback_and_reads_the_store_at_each_scrape(shop, url):
     with serving(url) as address:
         assert address.startswith("127.0.0.1:")
         for expected in (1, 2):
@@ -42,7 +42,7 @@ def test_a_port_in_use_is_reported():
     assert "pass another --host or --port" in result.output
 
 
-def test_it_prints_the_alert_rules_without_a_store():
+def test_the_command_prints_the_alert_rules_without_a_store():
     assert CliRunner().invoke(rota, ["metrics", "--alert-rules"]).output == alert_rules()
 
 

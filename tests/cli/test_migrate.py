@@ -1,4 +1,4 @@
-"""`rota migrate` tells beforehand what it would do, and for whom that matters."""
+"""`rota migrate` reports in advance what it would do, and whether older workers can keep running."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def fresh(tmp_path: Path) -> str:
     return f"sqlite:///{tmp_path / 'fresh.db'}"
 
 
-def test_a_plan_for_no_tables_makes_none_and_reports_what_does(fresh: str, tmp_path: Path) -> None:
+def test_a_plan_creates_no_tables_and_names_the_command_that_does(fresh: str, tmp_path: Path) -> None:
     call = Call()
     assert "there are no tables yet; `rota migrate` runs" in call("migrate", "--plan", "--url", fresh)
     planned = call.json("migrate", "--plan", "--url", fresh)
@@ -45,7 +45,7 @@ def test_a_plan_for_no_tables_makes_none_and_reports_what_does(fresh: str, tmp_p
     assert "no pending migrations" in call("migrate", "--check", "--url", fresh)
 
 
-def test_a_file_of_other_tables_is_a_store_that_has_none_yet(fresh: str, tmp_path: Path) -> None:
+def test_a_file_with_only_unrelated_tables_counts_as_a_new_store(fresh: str, tmp_path: Path) -> None:
     with closing(sqlite3.connect(tmp_path / "fresh.db")) as other:
         other.execute("create table shop (name text)")
     before = (tmp_path / "fresh.db").read_bytes()
@@ -59,9 +59,9 @@ def test_a_file_of_other_tables_is_a_store_that_has_none_yet(fresh: str, tmp_pat
 @pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_a_plan_reports_whether_workers_may_stay_up(call: Call) -> None:
     with newer(GO_ON.replace("go on", "go on: they see no colours")):
-        said = call("migrate", "--plan")
-        assert "0999_later: older workers can keep running (they see no colours)" in said
-        assert "`rota migrate` runs 1 migration, and older workers can keep running" in said
+        output = call("migrate", "--plan")
+        assert "0999_later: older workers can keep running (they see no colours)" in output
+        assert "`rota migrate` runs 1 migration, and older workers can keep running" in output
     with newer(END):
         assert "stop older workers first" in call("migrate", "--check", status=1)
         assert call.json("migrate", "--plan")["older_may_stay"] is False
@@ -71,7 +71,7 @@ def test_a_plan_reports_whether_workers_may_stay_up(call: Call) -> None:
 
 
 @pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-def test_newer_tables_that_may_be_used_are_not_called_this_versions(call: Call) -> None:
+def test_compatible_newer_tables_are_reported_as_from_a_newer_version(call: Call) -> None:
     with newer(GO_ON):
         call("migrate")
     for args in (("migrate",), ("migrate", "--check")):
@@ -80,25 +80,25 @@ def test_newer_tables_that_may_be_used_are_not_called_this_versions(call: Call) 
 
 @pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
 def test_a_failed_check_differs_from_a_pending_migration(call: Call, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    def told(*args: str) -> str:
+    def failed_check(*args: str) -> str:
         ended = call.result("migrate", "--check", *args)
         assert ended.exit_code == 2
         return ended.output
 
     with newer(END.replace("add column colour text", "add column shape text")):
         call("migrate")
-    assert "pending migrations: the store's tables were migrated by a newer Rota" in told()
-    assert "pending migrations: Postgres at /nowhere/shop cannot be reached" in told(
+    assert "pending migrations: the store's tables were migrated by a newer Rota" in failed_check()
+    assert "pending migrations: Postgres at /nowhere/shop cannot be reached" in failed_check(
         "--url", "postgresql:///shop?host=/nowhere"
     )
     (tmp_path / "broken_shop.py").write_text("1 / 0\n")
     monkeypatch.delenv("ROTA_URL")
     monkeypatch.syspath_prepend(str(tmp_path))
-    assert "could not be imported" in told("--app", "broken_shop:app")
+    assert "could not be imported" in failed_check("--app", "broken_shop:app")
     assert "could not be imported" in call.result("migrate", "--app", "broken_shop:app").output
 
 
-def test_sql_makes_all_or_nothing(fresh: str, tmp_path: Path, postgres_server: PostgresServer) -> None:
+def test_the_printed_sql_runs_in_one_transaction(fresh: str, tmp_path: Path, postgres_server: PostgresServer) -> None:
     call = Call()
     lines = call("migrate", "--sql", "--url", fresh)
     assert (lines.split("\n")[0], lines.strip().split("\n")[-1]) == ("begin;", "commit;")
@@ -117,7 +117,7 @@ def test_sql_makes_all_or_nothing(fresh: str, tmp_path: Path, postgres_server: P
 
 
 @pytest.mark.parametrize("shared_url", ["sqlite", "postgres"], indirect=True)
-def test_sql_of_a_plan_is_that_of_what_is_due(call: Call, url: str) -> None:
+def test_the_sql_of_a_plan_has_only_the_pending_migrations(call: Call, url: str) -> None:
     assert call("migrate", "--plan", "--sql") == "-- no pending migrations\n"
     with newer(GO_ON):
         text = call("migrate", "--plan", "--sql")
@@ -133,14 +133,14 @@ def test_sql_of_a_plan_is_that_of_what_is_due(call: Call, url: str) -> None:
         app.send("x")  # it may be used, and it is noted that it may
 
 
-def test_a_plan_for_tables_from_before_older_processes_could_start_reports_it(fresh: str, tmp_path: Path) -> None:
+def test_a_plan_for_an_early_schema_warns_that_older_workers_cannot_restart(fresh: str, tmp_path: Path) -> None:
     made = [(name, text) for name, text in Rota(fresh).schema() if name < "0003"]
     with closing(sqlite3.connect(tmp_path / "fresh.db")) as other:
         other.executescript("\n".join(text for _, text in made))
-    said = Call()("migrate", "--plan", "--url", fresh)
-    assert "0006_needs: older workers can keep running (but one that starts anew is refused" in said
+    output = Call()("migrate", "--plan", "--url", fresh)
+    assert "0006_needs: older workers can keep running (but one that starts anew is refused" in output
 
 
-def test_no_number_stands_for_different_steps_in_different_databases() -> None:
+def test_a_migration_number_has_the_same_name_in_sqlite_and_postgres() -> None:
     sqlite, postgres = (dict(step[:2] for step in queries.migrations(kind)) for kind in ("sqlite", "postgres"))
     assert {sqlite[number] == postgres[number] for number in sqlite.keys() & postgres.keys()} == {True}

@@ -1,4 +1,4 @@
-"""`rota migrate` and commands that look at a store speak of Redis as what it is: keys without tables."""
+"""On Redis, `rota migrate` and the read-only commands refer to a key layout, not to tables."""
 
 from __future__ import annotations
 
@@ -18,24 +18,24 @@ def redis_url(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[str]:
         yield url
 
 
-def test_a_plan_for_an_empty_redis_makes_nothing_and_reports_what_does(redis_url: str) -> None:
+def test_a_plan_for_an_empty_redis_creates_nothing_and_names_the_command_that_does(redis_url: str) -> None:
     call = Call()
     assert "there is no store yet; `rota migrate` runs 1 migration and creates it" in call(
         "migrate", "--plan", "--url", redis_url
     )
     assert "there is no Rota store in unix://" in call.result("stats", "--url", redis_url).output
     assert "ran 0001_layout" in call("migrate", "--url", redis_url)
-    said = call("migrate", "--check", "--url", redis_url)
-    assert "no pending migrations: the layout of unix://" in said
-    assert "is up to date" in said
+    output = call("migrate", "--check", "--url", redis_url)
+    assert "no pending migrations: the layout of unix://" in output
+    assert "is up to date" in output
 
 
-def test_where_nothing_is_another_prefix_is_named_as_a_cause(redis_url: str) -> None:
-    said = Call().result("stats", "--url", redis_url).output
-    assert "nothing has been enqueued there yet, or the URL has the wrong prefix; `rota migrate` creates it" in said
+def test_the_error_for_a_missing_store_suggests_a_wrong_prefix(redis_url: str) -> None:
+    output = Call().result("stats", "--url", redis_url).output
+    assert "nothing has been enqueued there yet, or the URL has the wrong prefix; `rota migrate` creates it" in output
 
 
-def test_a_url_that_reports_valkey_is_of_keys_too() -> None:
+def test_a_valkey_url_is_treated_like_a_redis_url() -> None:
     with serving(listen="tcp") as server:
         url = server.url().replace("redis", "valkey", 1)
         call = Call()
@@ -45,7 +45,7 @@ def test_a_url_that_reports_valkey_is_of_keys_too() -> None:
         assert "shop.some" in call("jobs", "--url", url)
 
 
-def test_a_purge_puts_right_what_is_missing_also_where_no_job_is_old_enough() -> None:
+def test_purge_repairs_missing_keys_even_if_no_job_is_old_enough() -> None:
     call = Call()
     with serving() as server, server.client() as keys:
         for number in range(3):
@@ -59,7 +59,7 @@ def test_a_purge_puts_right_what_is_missing_also_where_no_job_is_old_enough() ->
         assert "the rest was repaired" in " ".join(call("check", "--url", server.url(), status=1).split())
 
 
-def test_there_is_no_sql_that_makes_a_store_in_redis(redis_url: str) -> None:
+def test_the_sql_option_is_refused_for_redis(redis_url: str) -> None:
     result = Call().result("migrate", "--sql", "--url", redis_url)
     assert "has no tables, so there is no SQL to print: remove --sql" in " ".join(result.output.split())
     assert result.exit_code == 2

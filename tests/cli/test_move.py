@@ -1,4 +1,4 @@
-"""`rota move` moves jobs from one store to another, tells how far it is, and goes on when it was killed."""
+"""`rota move` moves jobs from one store to another, reports progress, and resumes after it was killed."""
 
 from __future__ import annotations
 
@@ -43,16 +43,16 @@ def test_move_reports_the_jobs_that_it_moved(urls: tuple[str, str], call: Call) 
     source, target = urls
     fill(source, 3)
     assert re.match(r"would move \d+ jobs \(.*3 failed", call("move", "--from", source, "--to", target, "--dry-run"))
-    said = call("move", "--from", source, "--to", target)
-    assert re.search(r"^moved \d+ jobs from .* to ", said)
-    assert re.search(r"^both have the same \d+ jobs: .* held, 1 running, ", said, re.MULTILINE)
-    assert f"is {digest(target)}\n" in said
-    assert "from now on; the old store keeps its data but accepts no jobs" in said
+    output = call("move", "--from", source, "--to", target)
+    assert re.search(r"^moved \d+ jobs from .* to ", output)
+    assert re.search(r"^both have the same \d+ jobs: .* held, 1 running, ", output, re.MULTILINE)
+    assert f"is {digest(target)}\n" in output
+    assert "from now on; the old store keeps its data but accepts no jobs" in output
     assert contents(target) == contents(source)
     assert "nothing to do" in call("move", "--from", source, "--to", target)
 
 
-def test_json_reports_the_same(files: tuple[str, str], call: Call, tmp_path: Path) -> None:
+def test_move_reports_the_moved_jobs_as_json(files: tuple[str, str], call: Call, tmp_path: Path) -> None:
     source, target = files
     planned = call.json("move", "--from", source, "--to", target, "--dry-run")
     assert (planned["dry_run"], planned["total"], planned["jobs"]["queued"]) == (True, 3, 3)
@@ -78,32 +78,32 @@ def test_the_old_store_reports_where_its_jobs_are(files: tuple[str, str], call: 
     result = call.result("send", "shop.some", "1", "--url", source)
     assert result.exit_code == 1
     assert f"the jobs of this store were moved to {target}" in result.stderr
-    said = call("check", "--url", source, status=1)
-    assert said.startswith(f"sealed: the jobs of this store were moved to {target}")
+    output = call("check", "--url", source, status=1)
+    assert output.startswith(f"sealed: the jobs of this store were moved to {target}")
     assert "3 jobs in" in call("stats", "--url", source)
 
 
-def test_why_a_job_of_the_old_store_does_not_run_is_where_it_went(urls: tuple[str, str], call: Call) -> None:
+def test_explain_on_the_old_store_reports_where_the_job_was_moved(urls: tuple[str, str], call: Call) -> None:
     source, target = urls
     [id, *_] = some(source, 3)
     before = call.json("jobs", "explain", id, "--url", source)
     moved = call.json("move", "--from", source, "--to", target)
-    told = call.json("jobs", "explain", id, "--url", source)
-    assert told.pop("moved") == {"from": moved["from"], "to": moved["to"], "since": ANY, "done": True}
-    why, waits = told.pop("sentences")
+    shown = call.json("jobs", "explain", id, "--url", source)
+    assert shown.pop("moved") == {"from": moved["from"], "to": moved["to"], "since": ANY, "done": True}
+    why, waits = shown.pop("sentences")
     assert why.startswith(f"The jobs of this store were moved to {moved['to']} (")
     assert why.endswith("; that is why it does not run here, with or without workers.")
     assert waits.startswith("It has been due for ")
-    assert told == {name: before[name] for name in told}
-    said = " ".join(call("jobs", "explain", id, "--url", source).split())
-    assert said.startswith("shop.some queued The jobs of this store were moved to ")
-    assert "start one" not in said
+    assert shown == {name: before[name] for name in shown}
+    output = " ".join(call("jobs", "explain", id, "--url", source).split())
+    assert output.startswith("shop.some queued The jobs of this store were moved to ")
+    assert "start one" not in output
     there = call.json("jobs", "explain", id, "--url", target)
     assert there["moved"] is None
     assert "No worker is alive: start one with rota worker." in there["sentences"]
 
 
-def test_a_worker_on_the_old_store_ends_and_reports_where_its_jobs_are(
+def test_a_worker_on_the_old_store_exits_and_reports_where_its_jobs_are(
     files: tuple[str, str], folder: Path, call: Call
 ) -> None:
     source, target = files
@@ -114,10 +114,14 @@ def test_a_worker_on_the_old_store_ends_and_reports_where_its_jobs_are(
     assert f"critical: the worker exits: the jobs of this store were moved to {target}" in line
 
 
-def test_a_worker_in_the_way_is_one_line_and_status_1(files: tuple[str, str], call: Call) -> None:
+def test_a_running_worker_fails_the_move_with_one_line_and_status_1(files: tuple[str, str], call: Call) -> None:
     source, target = files
     with opened(source) as store:
-        store.join(WorkerRow(new_id(), "mailer", "web-1", 4711, None, [], 1, 60_000_000, "1"))
+        store.join(
+            WorkerRow(
+                new_id(), "mailer", host="web-1", pid=4711, queues=None, tasks=[], concurrency=1, lease=60_000_000, version="1"
+            )
+        )
     for more in ((), ("--dry-run",)):
         result = call.result("move", "--from", source, "--to", target, *more)
         assert (result.exit_code, result.stdout) == (1, "")
@@ -135,7 +139,7 @@ def test_a_worker_in_the_way_is_one_line_and_status_1(files: tuple[str, str], ca
         (("--from", "sqlite:///old.db", "--dry-run", "--reopen"), "cannot be combined with --to or --dry-run"),
     ],
 )
-def test_options_that_do_not_go_together_are_wrong_usage(args: tuple[str, ...], words: str, call: Call) -> None:
+def test_conflicting_or_missing_options_are_usage_errors(args: tuple[str, ...], words: str, call: Call) -> None:
     result = call.result("move", *args)
     assert result.exit_code == 2
     assert words in result.stderr
@@ -145,10 +149,10 @@ def test_no_password_is_shown(tmp_path: Path, request: pytest.FixtureRequest, ca
     with ready_url("postgres", request, tmp_path) as url:
         secret = url.replace("postgres@", "postgres:geheim@")
         assert secret != url
-        said = call("move", "--from", files[0], "--to", secret)
+        output = call("move", "--from", files[0], "--to", secret)
         refused = call.result("send", "shop.some", "1", "--url", files[0])
-    assert "geheim" not in said + refused.output
-    assert "postgres@" in said
+    assert "geheim" not in output + refused.output
+    assert "postgres@" in output
 
 
 def test_progress_is_printed_as_lines_without_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
@@ -159,13 +163,13 @@ def test_progress_is_printed_as_lines_without_a_terminal(files: tuple[str, str],
     assert json.loads(ended.stdout)["written"] == 2_000
 
 
-def test_a_bar_reports_how_far_it_is_on_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
+def test_a_progress_bar_is_shown_on_a_terminal(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
     some(source, 1_997)
-    said = on_terminal("move", "--from", source, "--to", target, cwd=tmp_path, env=environment(TERM="xterm"), columns=200)
-    assert re.search(r"moved .*2000/2000", said)
-    assert re.search(r"checked .*2000/2000", said)
-    assert "both have the same 2000 jobs: 2000 queued" in said
+    output = on_terminal("move", "--from", source, "--to", target, cwd=tmp_path, env=environment(TERM="xterm"), columns=200)
+    assert re.search(r"moved .*2000/2000", output)
+    assert re.search(r"checked .*2000/2000", output)
+    assert "both have the same 2000 jobs: 2000 queued" in output
 
 
 # Runs a command, and kills itself when it reports the line of progress that the first argument begins.
@@ -190,7 +194,7 @@ def move_until(line: str, source: str, target: str) -> None:
     indirect=["urls"],
     ids=["sqlite-postgres", "redis-sqlite", "postgres-redis"],
 )
-def test_a_move_that_is_killed_goes_on_and_ends_with_the_same(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
+def test_a_killed_move_resumes_with_the_same_result(line: str, urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     fill(source, 1)
     some(source, 2_000)
@@ -225,7 +229,7 @@ main()
 """
 
 
-def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> None:
+def test_ctrl_c_leaves_both_stores_locked(urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     some(source, 3)
     asked = [sys.executable, "-c", STOPPED, "move", "--from", source, "--to", target]
@@ -237,7 +241,7 @@ def test_ctrl_c_leaves_both_locked(urls: tuple[str, str], tmp_path: Path) -> Non
             assert store.transfer_lock() is not None
 
 
-def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:
+def test_a_difference_is_reported_with_exit_status_1(files: tuple[str, str], tmp_path: Path, call: Call) -> None:
     source, target = files
     some(source, 1_997)
     move_until("moved: 1", source, target)
@@ -249,13 +253,13 @@ def test_a_difference_is_reported_and_ends_with_status_1(files: tuple[str, str],
     assert result.exit_code == 1
     assert re.search(r"the job \S+ differs in priority\n", result.stdout)
     assert "so neither accepts jobs: `rota move --from" in result.stderr
-    [told] = call.json("move", "--from", source, "--to", target, status=1)["differences"]
-    assert "differs in priority" in told
+    [difference] = call.json("move", "--from", source, "--to", target, status=1)["differences"]
+    assert "differs in priority" in difference
     assert "accepts jobs again" in call("move", "--from", source, "--reopen")
     call("send", "shop.some", "1", "--url", source)
 
 
-def test_a_store_whose_jobs_all_arrived_elsewhere_is_opened_only_when_asked_twice(files: tuple[str, str], call: Call) -> None:
+def test_reopening_after_a_completed_move_needs_a_confirmation(files: tuple[str, str], call: Call) -> None:
     source, target = files
     call("move", "--from", source, "--to", target)
     result = call.result("move", "--from", source, "--reopen", input="n\n")
@@ -263,7 +267,7 @@ def test_a_store_whose_jobs_all_arrived_elsewhere_is_opened_only_when_asked_twic
     assert "where they may have run. Let them run here too?" in result.stdout
     assert "nothing was changed" in result.stdout
     assert call.result("send", "shop.some", "1", "--url", source).exit_code == 1
-    told = call.json("move", "--from", source, "--reopen", "--yes")
-    assert (told["reopened"], told["to"], told["done"]) == (source, target, True)
+    report = call.json("move", "--from", source, "--reopen", "--yes")
+    assert (report["reopened"], report["to"], report["done"]) == (source, target, True)
     call("send", "shop.some", "1", "--url", source)
     assert "accepts jobs" in call.result("move", "--from", source, "--reopen", "--yes").stderr

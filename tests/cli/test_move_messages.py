@@ -1,4 +1,4 @@
-"""What `rota move` and what comes after say to whoever has to go on."""
+"""The messages of `rota move`, and of later commands, name the next step."""
 
 from __future__ import annotations
 
@@ -54,12 +54,12 @@ def after_a_page(monkeypatch: pytest.MonkeyPatch) -> AfterAPage:
 
 
 def _refused(source: str, target: str) -> str:
-    with pytest.raises(StoreError) as said:
+    with pytest.raises(StoreError) as raised:
         look(source, target)
-    return str(said.value)
+    return str(raised.value)
 
 
-def test_ctrl_c_reports_that_the_same_command_goes_on(source: str, target: str, after_a_page: AfterAPage) -> None:
+def test_ctrl_c_reports_that_the_same_command_resumes_the_move(source: str, target: str, after_a_page: AfterAPage) -> None:
     after_a_page(lambda: signal.raise_signal(signal.SIGINT))
     ended = Call().result("move", "--from", source, "--to", target)
     assert ended.exit_code == 130
@@ -74,25 +74,25 @@ def test_a_move_resumes_after_an_outage_halfway(source: str, after_a_page: After
         after_a_page(server.kill)
         ended = Call().result("move", "--from", source, "--to", server.url())
         assert ended.exit_code == 1
-        told = ended.stderr.splitlines()[-1]
-        assert told.startswith("rota: Redis at ")
-        assert "Run the same command again to resume it" in told
+        last_line = ended.stderr.splitlines()[-1]
+        assert last_line.startswith("rota: Redis at ")
+        assert "Run the same command again to resume it" in last_line
         server.start()
         assert move(source, server.url()).differences == []
 
 
 def test_a_move_does_not_begin_on_an_unavailable_server(source: str) -> None:
-    said = Call().result("move", "--from", source, "--to", "redis://127.0.0.1:1").stderr
-    assert "cannot be reached" in said
-    assert "run the same command again" not in said
+    stderr = Call().result("move", "--from", source, "--to", "redis://127.0.0.1:1").stderr
+    assert "cannot be reached" in stderr
+    assert "run the same command again" not in stderr
 
 
 def test_a_moved_store_is_no_target_until_it_is_deleted(source: str, target: str) -> None:
     move(source, target)
-    said = _refused(target, source)
-    assert said.startswith("nothing else can be moved to sqlite:///")
-    assert f"it keeps the jobs that were moved from it to {target}" in said
-    assert said.endswith("Name another file, schema or prefix, or delete this one first")
+    message = _refused(target, source)
+    assert message.startswith("nothing else can be moved to sqlite:///")
+    assert f"it keeps the jobs that were moved from it to {target}" in message
+    assert message.endswith("Name another file, schema or prefix, or delete this one first")
 
 
 def test_the_target_of_an_abandoned_move_must_be_emptied(source: str, target: str) -> None:
@@ -102,17 +102,17 @@ def test_the_target_of_an_abandoned_move_must_be_emptied(source: str, target: st
     with pytest.raises(KeyboardInterrupt):
         move(source, target, stop)
     reopen(source)
-    said = _refused(source, target)
-    assert "are being moved into this store" in said
-    assert said.endswith("If that transfer was abandoned, delete the partial copy, or name another file, schema or prefix")
+    message = _refused(source, target)
+    assert "are being moved into this store" in message
+    assert message.endswith("If that transfer was abandoned, delete the partial copy, or name another file, schema or prefix")
 
 
 def test_the_same_store_under_another_name_is_recognised_by_its_jobs() -> None:
     with serving(listen="tcp") as server:
         url = server.url()
         some(url, 3)
-        said = _refused(url, url.replace("127.0.0.1", "localhost"))
-    assert "has the newest of them too: if both are the same store, there is nothing to move" in said
+        message = _refused(url, url.replace("127.0.0.1", "localhost"))
+    assert "has the newest of them too: if both are the same store, there is nothing to move" in message
 
 
 def test_a_prefix_can_be_a_target(source: str, target: str) -> None:
@@ -121,15 +121,15 @@ def test_a_prefix_can_be_a_target(source: str, target: str) -> None:
 
 
 @pytest.mark.parametrize("asked", [look, lambda source, _: reopen(source)])
-def test_where_nothing_is_the_prefix_is_named_as_a_cause(asked: object, source: str, target: str) -> None:
+def test_the_error_for_a_missing_source_suggests_a_wrong_prefix(asked: object, source: str, target: str) -> None:
     assert callable(asked)
-    with pytest.raises(StoreError, match="there is no Rota store at unix://") as said:
+    with pytest.raises(StoreError, match="there is no Rota store at unix://") as raised:
         asked(target, source)
-    assert "a different schema or prefix from the one in the URL" in str(said.value)
-    assert "relative to" not in str(said.value)
+    assert "a different schema or prefix from the one in the URL" in str(raised.value)
+    assert "relative to" not in str(raised.value)
 
 
-def test_a_job_that_is_refused_is_not_reported_to_wait(source: str, target: str) -> None:
+def test_a_refused_job_is_not_reported_as_waiting(source: str, target: str) -> None:
     move(source, target)
     refused = Call().result("send", "shop.other", "1", "--url", source).stderr
     assert "were moved to unix://" in refused

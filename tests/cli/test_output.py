@@ -1,4 +1,4 @@
-"""Output anywhere: pipes whose reader leaves, encodings that lack characters, colour only where it is wanted."""
+"""Output to closed pipes, in limited encodings, and with or without colour."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def many_jobs(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 @pytest.fixture
-def place(many_jobs: Path, tmp_path: Path) -> Path:
+def store_dir(many_jobs: Path, tmp_path: Path) -> Path:
     """A directory with a store of many jobs, some with odd characters."""
     return copytree(many_jobs, tmp_path, dirs_exist_ok=True)
 
@@ -43,17 +43,17 @@ def place(many_jobs: Path, tmp_path: Path) -> Path:
         (("worker", "--help"), ASCII),
     ],
 )
-def test_no_encoding_ends_a_command(place: Path, args: tuple[str, ...], encoding: dict[str, str]) -> None:
-    ended = run(*args, cwd=place, env=environment(ROTA_URL=URL, PYTHONCOERCECLOCALE="0", **encoding))
+def test_commands_work_with_an_ascii_encoding(store_dir: Path, args: tuple[str, ...], encoding: dict[str, str]) -> None:
+    ended = run(*args, cwd=store_dir, env=environment(ROTA_URL=URL, PYTHONCOERCECLOCALE="0", **encoding))
     assert ended.returncode == (1 if args == ("check",) else 0)
     assert ended.stderr == ""
     assert ended.stdout.isascii()
 
 
-def test_a_reader_that_leaves_ends_the_command_quietly(place: Path) -> None:
+def test_a_closed_pipe_ends_the_command_quietly(store_dir: Path) -> None:
     with warm.Popen(
         command("jobs", "--limit", "3000"),
-        cwd=place,
+        cwd=store_dir,
         env=environment(ROTA_URL=URL),
         stdout=subprocess.PIPE,
         stderr=subprocess.PIPE,
@@ -66,36 +66,36 @@ def test_a_reader_that_leaves_ends_the_command_quietly(place: Path) -> None:
     assert process.returncode == 141
 
 
-def test_a_pipe_gets_no_colour_and_whole_values(place: Path) -> None:
-    told = run("jobs", "--limit", "1", cwd=place, env=environment(ROTA_URL=URL)).stdout
-    assert "\x1b" not in told
-    assert "…" not in told
-    assert "'Zoë 2999 日本語'" in told
+def test_a_pipe_gets_no_colour_and_whole_values(store_dir: Path) -> None:
+    output = run("jobs", "--limit", "1", cwd=store_dir, env=environment(ROTA_URL=URL)).stdout
+    assert "\x1b" not in output
+    assert "…" not in output
+    assert "'Zoë 2999 日本語'" in output
 
 
-def test_a_terminal_gets_colour_unless_that_is_unwanted(place: Path) -> None:
+def test_a_terminal_gets_colour_unless_that_is_unwanted(store_dir: Path) -> None:
     env = environment(ROTA_URL=URL, TERM="xterm-256color")
-    assert "\x1b[" in on_terminal("stats", cwd=place, env=env, columns=100)
-    assert "\x1b[" not in on_terminal("stats", cwd=place, env=env | {"NO_COLOR": "1"}, columns=100)
+    assert "\x1b[" in on_terminal("stats", cwd=store_dir, env=env, columns=100)
+    assert "\x1b[" not in on_terminal("stats", cwd=store_dir, env=env | {"NO_COLOR": "1"}, columns=100)
 
 
 @pytest.mark.parametrize("columns", [60, 100])
 @pytest.mark.parametrize("args", [("jobs", "--limit", "5"), ("stats",)])
-def test_a_line_fits_the_terminal(place: Path, args: tuple[str, ...], columns: int) -> None:
-    told = on_terminal(*args, cwd=place, env=environment(ROTA_URL=URL, NO_COLOR="1"), columns=columns)
-    lines = [line for line in told.splitlines() if not line.startswith("there may be more") and "jobs in" not in line]
+def test_a_line_fits_the_terminal(store_dir: Path, args: tuple[str, ...], columns: int) -> None:
+    output = on_terminal(*args, cwd=store_dir, env=environment(ROTA_URL=URL, NO_COLOR="1"), columns=columns)
+    lines = [line for line in output.splitlines() if not line.startswith("there may be more") and "jobs in" not in line]
     assert max(len(line) for line in lines) <= columns
 
 
-def test_the_numbers_under_the_bar_of_all_jobs_are_not_broken(place: Path) -> None:
-    with Rota(f"sqlite:///{place / 'jobs.db'}") as app:
+def test_the_counts_under_the_stats_bar_wrap_between_states(store_dir: Path) -> None:
+    with Rota(f"sqlite:///{store_dir / 'jobs.db'}") as app:
         app.named("t").using(delay=60).enqueue().cancel()
         app.named("t").using(delay=60).enqueue()
-    told = on_terminal("stats", cwd=place, env=environment(ROTA_URL=URL, NO_COLOR="1"), columns=30)
-    assert told.replace("\r", "").splitlines()[2:5] == ["1 scheduled  3000 queued", "1 cancelled", ""]
+    output = on_terminal("stats", cwd=store_dir, env=environment(ROTA_URL=URL, NO_COLOR="1"), columns=30)
+    assert output.replace("\r", "").splitlines()[2:5] == ["1 scheduled  3000 queued", "1 cancelled", ""]
 
 
-def test_columns_that_may_go_go_before_others_are_cut_to_nothing() -> None:
+def test_optional_columns_are_dropped_before_others_are_truncated() -> None:
     columns = [
         Column("id"),
         Column("task", flexible=True),
@@ -109,10 +109,10 @@ def test_columns_that_may_go_go_before_others_are_cut_to_nothing() -> None:
 
 
 @pytest.mark.parametrize("text", ["日本語の長い名前のキュー", "e\u0301" * 20, "👩\u200d🚀" * 8, "a.b.c.日本語の長い名前"])
-@pytest.mark.parametrize("tells", [False, True])
-def test_names_of_any_script_are_cut_to_the_width(text: str, tells: bool) -> None:
+@pytest.mark.parametrize("keeps_tail", [False, True])
+def test_names_of_any_script_are_cut_to_the_width(text: str, keeps_tail: bool) -> None:
     for width in range(4, 14):
-        line = _cut(text, width, tail=(width - 1) * 2 // 3 if tells else 0)
+        line = _cut(text, width, tail=(width - 1) * 2 // 3 if keeps_tail else 0)
         assert width - 2 <= _width(line) <= width
         head, _, tail = line.partition("…")
         assert text.startswith(head)
@@ -120,9 +120,11 @@ def test_names_of_any_script_are_cut_to_the_width(text: str, tells: bool) -> Non
         assert not tail or _width(tail[0])
 
 
-def test_a_closed_output_ends_nothing_with_a_traceback(place: Path) -> None:
+def test_a_closed_stdout_causes_no_traceback(store_dir: Path) -> None:
     shell = f"{' '.join(command('stats'))} >&-"
-    ended = warm.run(["sh", "-c", shell], cwd=place, env=environment(ROTA_URL=URL), capture_output=True, text=True, check=False)
+    ended = warm.run(
+        ["sh", "-c", shell], cwd=store_dir, env=environment(ROTA_URL=URL), capture_output=True, text=True, check=False
+    )
     assert (ended.returncode, ended.stderr) == (0, "")
 
 

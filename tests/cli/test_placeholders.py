@@ -109,7 +109,7 @@ def test_the_other_commands_refuse_the_placeholder(app: Rota) -> None:
         assert "is the placeholder" in run(app, *args).stderr, args
 
 
-def test_the_dashboards_forms_refuse_the_placeholder_under_its_own_words(app: Rota) -> None:
+def test_the_dashboards_forms_refuse_the_placeholder_in_a_field_named_by_redact(app: Rota) -> None:
     client, job, value = client_of(app, redact=["iban"]), app.tasks["sync"].enqueue(), '{"iban": "[redacted]"}'
     for path, form in (
         ("/jobs/new", {"task": "sync", "arg-data": value, "json-data": "1"}),

@@ -35,7 +35,7 @@ def test_the_generated_reference_has_each_option_of_each_command() -> None:
         assert [name for name in [path, *options] if name not in text] == []
 
 
-def test_the_page_has_no_command_that_is_not_there() -> None:
+def test_the_reference_lists_only_commands_that_exist() -> None:
     assert set(re.findall(r"^## `(rota[^`]*)`", PAGE, re.MULTILINE)) <= set(COMMANDS)
 
 

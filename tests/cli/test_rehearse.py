@@ -87,7 +87,9 @@ def test_the_report_names_the_jobs_that_would_fail(url: str, call: Call, code: A
         ("Welcome", {"at_most_once": True}, 3, "3 could not be judged"),
     ],
 )
-def test_exit_status(url: str, call: Call, code: Any, subject: str, options: Any, status: int, summary: str) -> None:
+def test_the_exit_status_and_summary_reflect_the_outcome(
+    url: str, call: Call, code: Any, subject: str, options: Any, status: int, summary: str
+) -> None:
     fill(url)
     assert call(*code(url, subject, **options), status=status).endswith(f"rehearsed 4 jobs: {summary}\n")
 
@@ -111,7 +113,7 @@ def test_a_large_store_shows_progress(url: str, call: Call, code: Any) -> None:
     assert len({each["id"] for each in json.loads(result.stdout)["problems"]}) == 450
 
 
-def test_it_needs_no_write_lock_on_sqlite(tmp_path: Path, code: Any) -> None:
+def test_a_rehearsal_needs_no_write_lock_on_sqlite(tmp_path: Path, code: Any) -> None:
     fill(url := f"sqlite:///{tmp_path}/jobs.db?patience=0")
     with closing(sqlite3.connect(tmp_path / "jobs.db")) as writer:
         writer.execute("begin immediate")

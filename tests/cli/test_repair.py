@@ -1,4 +1,4 @@
-"""`rota purge` puts right all that is missing in Redis: it tells how far it is, and goes on where it was interrupted."""
+"""`rota purge` repairs missing Redis keys, reports progress, and resumes after an interruption."""
 
 from __future__ import annotations
 
@@ -63,14 +63,14 @@ def counted(url: str) -> dict[str, int]:
         return {count.queue: count.jobs for count in app.stats().counts}
 
 
-MENDED = {"mail": MANY * 4 // 10, "bills": MANY // 2}
+REPAIRED = {"mail": MANY * 4 // 10, "bills": MANY // 2}
 
 
-def test_one_command_puts_all_of_a_large_store_right(damaged: str, call: Call, small_steps: None) -> None:
+def test_one_purge_repairs_a_whole_large_store(damaged: str, call: Call, small_steps: None) -> None:
     assert counted(damaged) == {}
     result = call.result("purge", "--url", damaged)
     assert (result.exit_code, result.stdout) == (0, "no finished job is old enough\n")
-    assert counted(damaged) == MENDED
+    assert counted(damaged) == REPAIRED
     lines = result.stderr.splitlines()
     assert lines[-1] == ("keys of this store were deleted: 100 jobs gone, 500 jobs recovered, and the store was repaired")
     assert {line.split(":")[0] for line in lines[:-1]} == {"scanned", "found", "counted"}
@@ -79,14 +79,14 @@ def test_one_command_puts_all_of_a_large_store_right(damaged: str, call: Call, s
     assert call.result("purge", "--url", damaged).stderr == ""
 
 
-def test_a_document_is_nothing_but_what_it_was(damaged: str, call: Call) -> None:
+def test_a_repair_leaves_the_json_output_unchanged(damaged: str, call: Call) -> None:
     result = call.result("purge", "--url", damaged, "--failed", "0", "--json")
     assert json.loads(result.stdout) == {"dry_run": False, "jobs": {"failed": 0}, "total": 0}
     assert "500 jobs recovered" in result.stderr
-    assert counted(damaged) == MENDED
+    assert counted(damaged) == REPAIRED
 
 
-def test_of_a_few_jobs_no_progress_is_reported(server: RedisServer, keys: Redis, call: Call) -> None:
+def test_a_small_repair_reports_no_progress(server: RedisServer, keys: Redis, call: Call) -> None:
     with Rota(server.url()) as app:
         app.named("shop.some").enqueue_many([()] * 3)
     keys.delete("{rota}:counts")
@@ -95,7 +95,7 @@ def test_of_a_few_jobs_no_progress_is_reported(server: RedisServer, keys: Redis,
     )
 
 
-def test_jobs_that_were_lost_to_sight_are_counted_before_anyone_is_asked(server: RedisServer, keys: Redis, call: Call) -> None:
+def test_recovered_jobs_are_counted_before_the_confirmation(server: RedisServer, keys: Redis, call: Call) -> None:
     with Rota(server.url()) as app:
         for job in app.named("shop.some").enqueue_many([()] * 3):
             job.cancel()
@@ -106,7 +106,7 @@ def test_jobs_that_were_lost_to_sight_are_counted_before_anyone_is_asked(server:
     assert "deleted 3 jobs" in call("purge", "--cancelled", "0", "--yes", "--url", server.url())
 
 
-def test_a_terminal_sees_bars(damaged: str, tmp_path: Path) -> None:
+def test_progress_bars_are_shown_on_a_terminal(damaged: str, tmp_path: Path) -> None:
     shown = on_terminal("purge", "--url", damaged, cwd=tmp_path, env=environment(TERM="xterm"), columns=120)
     assert "scanned" in shown
     assert "500 jobs recovered" in shown
@@ -125,18 +125,18 @@ def after_steps(monkeypatch: pytest.MonkeyPatch) -> AfterSteps:
         left = iter(range(steps))
 
         def then(self: repair.Repair, name: str, *values: object) -> bytes:
-            answer = run(self, name, *values)
+            reply = run(self, name, *values)
             if name == "repair_jobs" and next(left, None) is None:
                 monkeypatch.setattr(repair.Repair, "_run", run)
                 happen()
-            return answer
+            return reply
 
         monkeypatch.setattr(repair.Repair, "_run", then)
 
     return ask
 
 
-def test_ctrl_c_leaves_a_store_with_which_the_same_command_goes_on_at_once(
+def test_a_repair_resumes_immediately_after_ctrl_c(
     damaged: str, call: Call, small_steps: None, after_steps: AfterSteps
 ) -> None:
     after_steps(150, lambda: signal.raise_signal(signal.SIGINT))
@@ -145,10 +145,10 @@ def test_ctrl_c_leaves_a_store_with_which_the_same_command_goes_on_at_once(
     assert "rota: interrupted. The repair is incomplete: run the same command again" in ended.stderr
     assert "scanned: 600 of 1000 jobs" in ended.stderr
     result = call.result("purge", "--url", damaged)
-    told = result.stderr.splitlines()
-    assert told[0].startswith("scanned: 6")
-    assert "100 jobs gone, 500 jobs recovered" in told[-1]
-    assert counted(damaged) == MENDED
+    lines = result.stderr.splitlines()
+    assert lines[0].startswith("scanned: 6")
+    assert "100 jobs gone, 500 jobs recovered" in lines[-1]
+    assert counted(damaged) == REPAIRED
 
 
 # Runs a command whose steps are small, and is told to stop as by Ctrl-C within one of them.
@@ -179,7 +179,7 @@ def test_a_process_that_is_interrupted_ends_without_a_traceback(damaged: str, ke
     assert "Traceback" not in ended.stderr
     assert not keys.hexists("{rota}:damage", "mender")
     assert "100 jobs gone, 500 jobs recovered" in call.result("purge", "--url", damaged).stderr
-    assert counted(damaged) == MENDED
+    assert counted(damaged) == REPAIRED
 
 
 def test_an_outage_halfway_is_reported_with_how_to_resume(
@@ -192,7 +192,7 @@ def test_an_outage_halfway_is_reported_with_how_to_resume(
     assert "run the same command again to resume it" in ended.stderr
 
 
-def test_that_another_process_is_at_it_is_reported(damaged: str, keys: Redis, call: Call) -> None:
+def test_a_repair_by_another_process_is_reported(damaged: str, keys: Redis, call: Call) -> None:
     now, _ = keys.time()
     keys.hset("{rota}:damage", mapping={"since": now * 1_000_000, "mender": "another", "seen": now * 1_000_000})
     result = call.result("purge", "--url", damaged)

@@ -25,11 +25,11 @@ def test_schedules_are_listed_without_their_code(url: str, call: Call) -> None:
     assert re.search(
         r"report +nightly +0 3 \* \* \* +Europe/Berlin +overdue .* ago .* ago +(succeeded|-) +-", call("schedules")
     )
-    [told] = call.json("schedules")["schedules"]
-    moments = [datetime.fromisoformat(each) for each in (told.pop("last_at"), told.pop("next_at"), *told.pop("upcoming"))]
+    [listed] = call.json("schedules")["schedules"]
+    moments = [datetime.fromisoformat(each) for each in (listed.pop("last_at"), listed.pop("next_at"), *listed.pop("upcoming"))]
     assert moments == [datetime(2020, 1, day, 2, tzinfo=UTC) for day in (1, 2, 2, 3, 4, 5, 6)]
-    assert [run["at"][:10] for run in told.pop("runs")] == ["2020-01-01"]
-    assert told == {
+    assert [run["at"][:10] for run in listed.pop("runs")] == ["2020-01-01"]
+    assert listed == {
         "inherited": [],
         **dict.fromkeys(("args", "queue", "priority", "key")),
         "stored": False,
@@ -165,7 +165,7 @@ def test_an_added_schedule_has_the_fairness_key_of_its_arguments(url: str, call:
     call("schedules", "add", "export", "nightly", "acme", "--cron", "@daily", *target)
     with Rota(url) as app:
         assert app.run_schedule("export").row.fair == "acme"
-        app.store.declare([TaskRow("export", "default", 0, 5)])
+        app.store.declare([TaskRow("export", "default", priority=0, max_attempts=5)])
         assert "needs the task's code" in call.result("schedules", "edit", "export", "nightly", "globex").output
         call("schedules", "edit", "export", "nightly", "globex", *target)
         assert app.run_schedule("export").row.fair == "globex"

@@ -123,7 +123,7 @@ def test_a_limits_key_is_hidden_by_its_held_job(app: Rota, call: Call, url: str)
 
 
 @pytest.mark.parametrize(("field", "shown"), [("api_key", "[redacted]"), ("tenant", SECRET)])
-def test_a_limits_key_without_an_unfinished_job_goes_by_recent_jobs(
+def test_a_limits_key_without_an_unfinished_job_is_redacted_based_on_recent_jobs(
     app: Rota, call: Call, url: str, field: str, shown: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     task = app.task(lambda account: None, name="call", rate=Limit("1/h", key=by_key))
@@ -138,7 +138,9 @@ def test_a_limits_key_without_an_unfinished_job_goes_by_recent_jobs(
 
 
 @pytest.mark.parametrize(("field", "shown"), [("api_key", "[redacted]"), ("tenant", SECRET)])
-def test_a_lasting_key_whose_job_is_gone_goes_by_its_tasks_other_jobs(app: Rota, call: Call, field: str, shown: str) -> None:
+def test_a_lasting_key_of_a_deleted_job_is_redacted_based_on_its_tasks_other_jobs(
+    app: Rota, call: Call, field: str, shown: str
+) -> None:
     task = app.task(lambda account: None, name="call", key=by_key, key_until="forever")
     gone, _ = (task.enqueue({field: each}) for each in SECRETS)
     app.drain()
@@ -149,7 +151,7 @@ def test_a_lasting_key_whose_job_is_gone_goes_by_its_tasks_other_jobs(app: Rota,
 
 
 @pytest.mark.parametrize("field", ["api_key", "tenant"])
-def test_a_fairness_key_behind_newer_jobs_goes_by_the_oldest_jobs(
+def test_a_fairness_key_behind_newer_jobs_is_redacted_based_on_the_oldest_jobs(
     app: Rota, field: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("rota.admin.secrets._PAGE", 1)

@@ -21,8 +21,8 @@ pytestmark = pytest.mark.slow
 
 
 def sent(call: Call, *args: str) -> dict[str, Any]:
-    told: dict[str, Any] = call.json("send", *args)
-    return told
+    job: dict[str, Any] = call.json("send", *args)
+    return job
 
 
 def test_the_id_is_printed(call: Call) -> None:
@@ -52,15 +52,15 @@ def test_an_argument_is_json_where_it_is_json_and_else_text(call: Call, written:
     assert sent(call, "shop.greet", written)["args"] == [value]
 
 
-def test_arguments_that_begin_with_a_dash_go_after_two(call: Call) -> None:
+def test_arguments_that_begin_with_a_dash_follow_a_double_dash(call: Call) -> None:
     id = call("send", "shop.greet", "--queue", "mail", "--", "-5", "--x").strip()
     assert call.json("jobs", "show", id)["args"] == [-5, "--x"]
     call("send", "shop.greet", "--nonsense", status=2)
 
 
-def test_arguments_as_json(call: Call) -> None:
-    told = sent(call, "shop.greet", "--json-args", '[1, "x"]', "--kwargs", '{"name": "Ada"}')
-    assert (told["args"], told["kwargs"]) == ([1, "x"], {"name": "Ada"})
+def test_arguments_can_be_given_as_json(call: Call) -> None:
+    job = sent(call, "shop.greet", "--json-args", '[1, "x"]', "--kwargs", '{"name": "Ada"}')
+    assert (job["args"], job["kwargs"]) == ([1, "x"], {"name": "Ada"})
 
 
 @pytest.mark.parametrize(
@@ -85,19 +85,19 @@ def test_send_reports_invalid_arguments_as_a_usage_error(call: Call, args: tuple
     assert call.json("jobs")["jobs"] == []
 
 
-def test_options_are_the_jobs_own(call: Call) -> None:
-    told = sent(
+def test_options_are_applied_to_the_job(call: Call) -> None:
+    job = sent(
         call, "shop.greet", "--queue", "mail", "--priority", "-7", "--max-attempts", "2", "--run-at", "2040-01-31T09:00+01:00"
     )
-    assert (told["queue"], told["priority"], told["max_attempts"], told["status"]) == ("mail", -7, 2, "scheduled")
-    assert datetime.fromisoformat(told["run_at"]) == datetime.fromisoformat("2040-01-31T08:00+00:00")
+    assert (job["queue"], job["priority"], job["max_attempts"], job["status"]) == ("mail", -7, 2, "scheduled")
+    assert datetime.fromisoformat(job["run_at"]) == datetime.fromisoformat("2040-01-31T08:00+00:00")
 
 
 def test_both_delay_and_time_are_refused(call: Call) -> None:
     call("send", "shop.greet", "--delay", "5m", "--run-at", "2040-01-31T09:00Z", status=1)
 
 
-def test_a_key_that_waits_already_is_reported(call: Call) -> None:
+def test_a_duplicate_unique_key_is_reported(call: Call) -> None:
     first = sent(call, "shop.greet", "--key", "one", "--delay", "1h")
     again = call.result("send", "shop.greet", "--key", "one", "--json")
     assert first["existed"] is False
@@ -136,13 +136,13 @@ def test_an_unknown_field_is_refused(tmp_path: Path, more: tuple[str, ...]) -> N
 
 def test_a_job_is_not_sent_to_a_store_that_ends_with_the_command(folder: Path) -> None:
     (folder / "gone.py").write_text("from rota import Rota\napp = Rota('memory://')\n")
-    for place in (["--url", "memory://"], ["--app", "gone:app"]):
-        refused = run("send", "shop.greet", *place, cwd=folder)
+    for target in (["--url", "memory://"], ["--app", "gone:app"]):
+        refused = run("send", "shop.greet", *target, cwd=folder)
         assert refused.returncode == 2
         assert "memory:// would be lost" in refused.stderr
 
 
-def test_a_time_that_is_not_written_whole_is_refused_with_one_that_is(folder: Path) -> None:
+def test_an_incomplete_datetime_is_refused_with_an_example(folder: Path) -> None:
     (folder / "late.py").write_text(
         "from datetime import datetime\nfrom rota import Rota\napp = Rota()\n@app.task\ndef remind(at: datetime) -> None: ...\n"
     )

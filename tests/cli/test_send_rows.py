@@ -132,7 +132,7 @@ def test_resuming_neither_doubles_nor_skips(url: str, tmp_path: Path, number: in
         assert stored(app) == list(range(999, 1_500))
 
 
-def test_an_error_after_a_commit_leaves_the_count_to_the_store(app: Rota) -> None:
+def test_resuming_after_an_error_that_follows_a_commit_skips_the_stored_rows(app: Rota) -> None:
     def failing() -> Rota:
         made = make_app(app.url)
 
@@ -187,7 +187,7 @@ def test_memory_does_not_grow_with_the_rows(app: Rota, tmp_path: Path) -> None:
     assert peak(5_000) < small + 2_500_000  # the further rows have 4.5 MB
 
 
-def test_what_would_be_misread_is_refused_and_its_remedy_works(app: Rota) -> None:
+def test_an_ambiguous_argument_is_refused_and_its_remedy_works(app: Rota) -> None:
     def send(*args: str) -> Result:
         return CliRunner().invoke(rota, ["send", "greet", *args], obj=Target(loader=lambda: app))
 
@@ -200,7 +200,7 @@ def test_what_would_be_misread_is_refused_and_its_remedy_works(app: Rota) -> Non
     assert send("Ada", "--delay", "20000d").exit_code == 0
 
 
-def test_rows_need_the_code_and_their_options_need_rows(app: Rota) -> None:
+def test_from_needs_the_app_and_dry_run_needs_from(app: Rota) -> None:
     assert "--app" in Call().result("send", "--url", app.url, "count", "--from", "-").stderr
     assert "add --from" in Call().result("send", "--url", app.url, "count", "--dry-run").stderr
 

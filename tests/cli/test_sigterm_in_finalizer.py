@@ -42,7 +42,7 @@ ROTA = ["-m", "rota", "--app", "shop:app"]
     ],
 )
 @pytest.mark.slow
-def test_the_program_ends(tmp_path, arguments, status):
+def test_the_program_exits_on_a_sigterm_inside_a_finalizer(tmp_path, arguments, status):
     (tmp_path / "shop.py").write_text(PROGRAM)
     ended = subprocess.run(
         [sys.executable, *arguments], cwd=tmp_path, env=environment(), capture_output=True, text=True, timeout=PATIENCE

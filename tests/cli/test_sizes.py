@@ -1,4 +1,4 @@
-"""What the commands print beyond their bounds."""
+"""What the commands print when data exceeds their limits."""
 
 from __future__ import annotations
 

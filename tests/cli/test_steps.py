@@ -65,7 +65,7 @@ def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders, cal
 
 
 @pytest.mark.parametrize("last", [describe_type(str), "null"])
-def test_the_last_type_of_a_signal_counts(orders: Orders, call: Call, last: str) -> None:
+def test_a_signal_is_checked_against_the_type_that_the_job_awaited_last(orders: Orders, call: Call, last: str) -> None:
     job = orders.redeployed.enqueue(last)
     orders.app.drain()
     assert call.json("jobs", "signal", job.id, "reply", '"yes"')["sent"]

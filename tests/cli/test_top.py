@@ -1,4 +1,4 @@
-"""`rota top`: one look in each form, and the live view on a real terminal."""
+"""`rota top`: a snapshot in each format, and the live view on a real terminal."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ ANSI = re.compile(r"\x1b\[[0-9;?]*[A-Za-z]")
 
 
 @pytest.mark.all_stores
-def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
+def test_a_snapshot_reports_queues_workers_limits_and_failures(shop: Shop, call: Call) -> None:
     @shop.app.task(name="shop.call", queue="calls", rate=Limit("1/h", name="partner"))
     def partner() -> None: ...
 
@@ -40,8 +40,8 @@ def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: C
     shop.app.pause("bills", by="Bob")
     with working(shop.app, queues=["nothing"], name="idler"):
         eventually(shop.app.workers)
-        said = call("top", "--once")
-    lines = [line.split() for line in said.splitlines()]
+        output = call("top", "--once")
+    lines = [line.split() for line in output.splitlines()]
     rows = {line[0]: line for line in lines if line}
     assert rows["QUEUE"] == ["QUEUE", "SCHEDULED", "QUEUED", "HELD", "RUNNING", "OLDEST", "IN/S", "OUT/S", "PAUSED"]
     assert rows["mail"][1:5] == ["1", "1", "-", "-"]
@@ -53,10 +53,10 @@ def test_one_look_reports_queues_workers_limits_and_failures(shop: Shop, call: C
     assert [line[5:] for line in lines if "shop.bill" in line] == [["order", each, "was", "refunded"] for each in "21"]
 
 
-def test_one_look_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
-    told = call.json("top", "--interval", "60s")
-    assert set(told) == GLANCE
-    mail = next(queue for queue in told["queues"] if queue["name"] == "mail")
+def test_a_snapshot_as_json_has_the_documented_fields(shop: Shop, call: Call) -> None:
+    snapshot = call.json("top", "--interval", "60s")
+    assert set(snapshot) == GLANCE
+    mail = next(queue for queue in snapshot["queues"] if queue["name"] == "mail")
     assert {name: round(60 * rate) for name, rate in mail["rates"].items()} == {
         "enqueued": 4,
         "succeeded": 1,
@@ -64,9 +64,9 @@ def test_one_look_as_json_has_the_documented_fields(shop: Shop, call: Call) -> N
         "cancelled": 1,
     }
     whole = {"enqueued": 6, "succeeded": 1, "failed": 2, "cancelled": 1}
-    assert {name: round(60 * rate) for name, rate in told["rates"].items()} == whole
-    assert {failure["task"] for failure in told["failures"]} == {"shop.bill"}
-    assert (told["window"], told["limits"]) == (60.0, [])
+    assert {name: round(60 * rate) for name, rate in snapshot["rates"].items()} == whole
+    assert {failure["task"] for failure in snapshot["failures"]} == {"shop.bill"}
+    assert (snapshot["window"], snapshot["limits"]) == (60.0, [])
 
 
 def test_top_does_not_count_cancelled_jobs_as_failed(shop: Shop, call: Call) -> None:
@@ -75,13 +75,13 @@ def test_top_does_not_count_cancelled_jobs_as_failed(shop: Shop, call: Call) -> 
     assert ", 0 failed, <0.1 cancelled" in call("top", "--once", "--interval", "60s")
 
 
-def test_a_store_without_jobs_has_a_look_as_well(call: Call) -> None:
+def test_an_empty_store_has_a_snapshot(call: Call) -> None:
     assert "0 workers, 0 slots; 0 running, 0 due" in call("top", "--once")
     assert call.json("top")["queues"] == []
 
 
 @pytest.mark.all_stores
-def test_a_job_that_is_due_is_one_that_waits_although_no_worker_queued_it(url: str, call: Call) -> None:
+def test_a_due_scheduled_job_counts_as_waiting_before_it_is_promoted(url: str, call: Call) -> None:
     with Rota(url) as app:
         app.named("t").using(delay=0.01).enqueue()
     assert eventually(lambda: "0 running, some due, the oldest waits" in call("top", "--once"))
@@ -116,7 +116,7 @@ def test_a_frame_fits_the_screen(crowded: Rota, width: int, height: int) -> None
     assert lines[-1] == "q quits"
 
 
-def test_at_80_columns_each_section_is_seen(crowded: Rota) -> None:
+def test_every_section_is_visible_at_80_columns(crowded: Rota) -> None:
     text = ANSI.sub("", "\n".join(render_snapshot(take_snapshot(crowded, 5.0), 80, 24)))
     assert re.search(r"^QUEUE .* IN/S  OUT/S", text, re.MULTILINE)
     assert re.search(r"^… and \d+ queues more$", text, re.MULTILINE)
@@ -124,9 +124,9 @@ def test_at_80_columns_each_section_is_seen(crowded: Rota) -> None:
     assert re.search(r"^… and 13 failures more$", text, re.MULTILINE)
 
 
-def test_on_a_terminal_one_look_is_cut_to_its_width(crowded: Rota, url: str, tmp_path: Path) -> None:
-    said = ANSI.sub("", on_terminal("top", "--once", cwd=tmp_path, env=environment(ROTA_URL=url), columns=80))
-    assert max(len(line) for line in said.splitlines()) <= 80
+def test_a_snapshot_is_truncated_to_the_terminals_width(crowded: Rota, url: str, tmp_path: Path) -> None:
+    output = ANSI.sub("", on_terminal("top", "--once", cwd=tmp_path, env=environment(ROTA_URL=url), columns=80))
+    assert max(len(line) for line in output.splitlines()) <= 80
 
 
 class Screen:
@@ -171,7 +171,7 @@ def screen(*args: str, cwd: Path, url: str) -> Iterator[Screen]:
         shown.close()
 
 
-def test_the_live_view_is_drawn_anew_until_q_is_pressed(shop: Shop, url: str, tmp_path: Path) -> None:
+def test_the_live_view_is_redrawn_until_q_is_pressed(shop: Shop, url: str, tmp_path: Path) -> None:
     with screen("top", "--interval", "200ms", cwd=tmp_path, url=url) as live:
         eventually(lambda: "mail" in live.shown)
         shop.greet.using(queue="a long name, " * 5 + "to be cut").enqueue("Eve")
@@ -191,7 +191,7 @@ def test_ctrl_c_ends_the_live_view(shop: Shop, url: str, tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
-def test_written_to_a_pipe_each_look_is_plain_text(shop: Shop, url: str, tmp_path: Path) -> None:
+def test_snapshots_written_to_a_pipe_are_plain_text(shop: Shop, url: str, tmp_path: Path) -> None:
     with warm.Popen(
         command("top", "--interval", "200ms"), cwd=tmp_path, env=environment(ROTA_URL=url), stdout=subprocess.PIPE, text=True
     ) as process:
@@ -205,7 +205,7 @@ def test_written_to_a_pipe_each_look_is_plain_text(shop: Shop, url: str, tmp_pat
         process.terminate()
 
 
-def test_the_live_view_outlives_the_stores_absence(tmp_path: Path) -> None:
+def test_the_live_view_survives_a_store_outage(tmp_path: Path) -> None:
     server = PostgresServer()
     try:
         server.start()

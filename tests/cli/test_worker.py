@@ -52,9 +52,9 @@ def worker(folder: Path, url: str, *options: str) -> Iterator[subprocess.Popen[s
 def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> list[str]:
     """End a worker as a deploy does, and return what it logged."""
     process.send_signal(number)
-    _, told = process.communicate(timeout=60)
+    _, stderr = process.communicate(timeout=60)
     assert process.returncode == 0
-    return told.splitlines()
+    return stderr.splitlines()
 
 
 @pytest.mark.all_stores
@@ -111,8 +111,13 @@ def test_jobs_are_reported_in_json(folder: Path, url: str, app: Rota) -> None:
     assert set(outcomes[greeted.id]) == fields
     assert outcomes[greeted.id]["event"] == "succeeded"
     assert (outcomes[broken.id]["event"], outcomes[broken.id]["reason"]) == ("failed", "it broke")
-    said = next(line for line in lines if line.get("logger") == "shop")
-    assert (said["id"], said["task"], said["attempt"], said["message"]) == (greeted.id, "shop.greet", 1, "hello, é\n")
+    shop_line = next(line for line in lines if line.get("logger") == "shop")
+    assert (shop_line["id"], shop_line["task"], shop_line["attempt"], shop_line["message"]) == (
+        greeted.id,
+        "shop.greet",
+        1,
+        "hello, é\n",
+    )
 
 
 def test_only_named_queues_are_served(folder: Path, url: str, app: Rota) -> None:
@@ -130,13 +135,13 @@ def test_ctrl_c_stops_without_a_traceback(folder: Path, url: str, app: Rota) -> 
     running = app.send("shop.slow", PATIENCE)
     with worker(folder, url, "--shutdown-timeout", "30s") as process:
         until((folder / "begun").exists)
-        lines = stopped(process, signal.SIGINT)  # the body looks whether it should stop
+        lines = stopped(process, signal.SIGINT)  # the task function checks whether it should stop
     assert not any("Traceback" in line for line in lines)
     assert any(line.endswith("send SIGTERM after 5 s, to release them immediately") for line in lines)
     assert running.refresh().attempt <= 1
 
 
-def test_a_standard_error_stream_that_is_gone_stops_nothing(folder: Path, url: str, app: Rota) -> None:
+def test_a_broken_stderr_does_not_stop_the_worker(folder: Path, url: str, app: Rota) -> None:
     with worker(folder, url) as process:
         assert process.stderr is not None
         process.stderr.readline()
@@ -147,7 +152,7 @@ def test_a_standard_error_stream_that_is_gone_stops_nothing(folder: Path, url: s
         assert process.wait(60) == 0
 
 
-def test_a_standard_error_stream_that_nobody_reads_stops_nothing(folder: Path, url: str, app: Rota) -> None:
+def test_an_unread_stderr_does_not_stop_the_worker(folder: Path, url: str, app: Rota) -> None:
     task = app.named("shop.greet")
     with worker(folder, url) as process:  # its lines are not read, and a pipe holds 64 kB of them
         jobs = task.enqueue_many([("Ada " * 20,)] * 1_500)
@@ -157,7 +162,7 @@ def test_a_standard_error_stream_that_nobody_reads_stops_nothing(folder: Path, u
         assert process.returncode == 0
 
 
-def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, app: Rota) -> None:
+def test_a_closed_stderr_does_not_stop_the_worker(folder: Path, url: str, app: Rota) -> None:
     shell = f"exec {' '.join(command('worker', '--app', 'shop:app'))} 2>&-"
     with warm.Popen(["sh", "-c", shell], cwd=folder, env=environment(ROTA_URL=url)) as process:
         try:
@@ -184,7 +189,7 @@ def test_a_closed_standard_error_stream_stops_nothing(folder: Path, url: str, ap
         (("--queues", ","), 1),
     ],
 )
-def test_a_setting_that_cannot_be_right_is_reported_in_a_line(tmp_path: Path, options: tuple[str, ...], status: int) -> None:
+def test_an_invalid_setting_is_reported_in_one_line(tmp_path: Path, options: tuple[str, ...], status: int) -> None:
     (tmp_path / "shop.py").write_text("from rota import Rota\napp = Rota('memory://')\n")
     ended = run("worker", "--app", "shop:app", *options, cwd=tmp_path)
     assert ended.returncode == status
@@ -200,7 +205,7 @@ def test_a_queue_gets_its_own_slots(tmp_path: Path, supervised: tuple[str, ...])
     assert (ended.returncode, "with 5 slots, at most 2 for video;" in ended.stderr) == (0, True)
 
 
-def test_an_app_has_to_be_named(tmp_path: Path) -> None:
+def test_the_worker_requires_an_app(tmp_path: Path) -> None:
     ended = run("worker", cwd=tmp_path, env=environment(ROTA_URL="sqlite:///jobs.db"))
     assert (ended.returncode, "--app module:attribute" in ended.stderr) == (2, True)
 

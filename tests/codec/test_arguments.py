@@ -1,4 +1,4 @@
-"""Arguments come back as they were, or are refused with their path."""
+"""Arguments round-trip unchanged, or are refused with their path."""
 
 # ruff: noqa: DTZ001, DTZ901, UP045 - naive datetimes and Optional are what is tested
 
@@ -169,7 +169,7 @@ def alike(one: Any, other: Any) -> bool:
 
 
 @pytest.mark.parametrize(("annotation", "value"), EXACT, ids=[str(n) for n in range(len(EXACT))])
-def test_a_value_comes_back_equal_and_of_the_same_type(annotation: Any, value: Any) -> None:
+def test_a_value_round_trips_equal_and_with_the_same_type(annotation: Any, value: Any) -> None:
     back = round_trip(annotation, value)
     assert type(back) is type(value)
     assert alike(value, back)
@@ -194,7 +194,7 @@ def test_tuples_become_lists_and_ints_floats_if_annotated_so(annotation: Any, va
 
 
 @pytest.mark.parametrize("fold", [0, 1])
-def test_a_zoned_datetime_comes_back_as_the_same_time(fold: int) -> None:
+def test_a_zoned_datetime_round_trips_as_the_same_instant(fold: int) -> None:
     given = datetime(2024, 10, 27, 2, 30, fold=fold, tzinfo=BERLIN)
     back = round_trip(datetime, given)
     assert back.timestamp() == given.timestamp()
@@ -301,18 +301,18 @@ def test_annotations_may_name_what_is_defined_after_the_signature_is_made() -> N
 
 def test_a_payload_over_the_limit_is_refused_with_both_sizes() -> None:
     signature = taking(str)
-    assert len(signature.encode(("a" * 92,), {}, 100)) == 100
+    assert len(signature.encode(("a" * 92,), {}, limit=100)) == 100
     with pytest.raises(PayloadTooLarge, match=r"is 101 bytes and the limit is 100.*reference"):
-        signature.encode(("a" * 93,), {}, 100)
+        signature.encode(("a" * 93,), {}, limit=100)
 
 
 def test_the_limit_counts_bytes_not_characters() -> None:
     with pytest.raises(PayloadTooLarge):
-        taking(str).encode(("🙂" * 30,), {}, 100)
+        taking(str).encode(("🙂" * 30,), {}, limit=100)
 
 
 @pytest.mark.slow
-def test_a_payload_of_sixteen_megabytes_comes_back_whole() -> None:
+def test_a_payload_of_sixteen_megabytes_round_trips() -> None:
     text = "ab\x00" * 5_000_000
     signature = taking(str)
     assert signature.decode(signature.encode((text,), {}, 2**30)) == ((), {"x": text})
@@ -322,7 +322,7 @@ def test_a_payload_of_sixteen_megabytes_comes_back_whole() -> None:
     ("annotation", "value"),
     [(int, "5"), (Any, object()), (float, float("nan")), (list[int], [1, None]), (str, "a" * LIMIT), (str, "\ud800")],
 )
-def test_a_refusal_reports_no_error_but_its_own(annotation: Any, value: Any) -> None:
+def test_an_encoding_error_has_no_chained_traceback(annotation: Any, value: Any) -> None:
     """Neither where arguments go by name alone nor where they are bound first."""
 
     def positional(x: Any, /) -> None: ...
@@ -334,7 +334,7 @@ def test_a_refusal_reports_no_error_but_its_own(annotation: Any, value: Any) -> 
         assert failure_of(refused.value).trace.count("Traceback") == 1
 
 
-def test_a_payload_that_does_not_fit_reports_no_error_but_its_own() -> None:
+def test_a_decoding_error_has_no_chained_traceback() -> None:
     with pytest.raises(ArgumentsError) as refused:
         taking(int).decode('{"*":["x"]}')
     assert failure_of(refused.value).trace.count("Traceback") == 1

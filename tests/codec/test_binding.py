@@ -1,4 +1,4 @@
-"""Calls are written by name where they can be, and bind as Python binds them."""
+"""Arguments are stored by name where possible, and bind as Python binds them."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ def as_seen(function: Any, args: tuple[Any, ...], kwargs: dict[str, Any]) -> dic
 
 
 @pytest.mark.parametrize(("function", "args", "kwargs", "text"), CALLS)
-def test_a_call_is_written_by_name_and_comes_back_as_the_same_call(function: Any, args: Any, kwargs: Any, text: str) -> None:
+def test_a_call_is_stored_by_name_and_decodes_to_the_same_call(function: Any, args: Any, kwargs: Any, text: str) -> None:
     signature = Signature(function)
     assert signature.encode(args, kwargs, LIMIT) == text
     again, named = signature.decode(text)
@@ -77,7 +77,7 @@ def test_a_call_is_written_by_name_and_comes_back_as_the_same_call(function: Any
 
 
 @pytest.mark.parametrize(("function", "args", "kwargs", "text"), CALLS)
-def test_a_call_sent_without_the_code_is_the_same_call(function: Any, args: Any, kwargs: Any, text: str) -> None:
+def test_an_untyped_call_decodes_to_the_same_call(function: Any, args: Any, kwargs: Any, text: str) -> None:
     again, named = Signature(function).decode(encode_untyped(args, kwargs, LIMIT))
     assert as_seen(function, again, named) == as_seen(function, args, kwargs)
 
@@ -137,13 +137,13 @@ def test_a_payload_that_does_not_fit_is_refused_with_a_clear_error(text: str, wo
         Signature(plain).decode(text)
 
 
-def test_the_limit_counts_the_form_that_is_stored() -> None:
-    assert Signature(only_positional).encode((1,), {}, 9) == '{"*":[1]}'
+def test_the_payload_limit_applies_to_the_stored_json() -> None:
+    assert Signature(only_positional).encode((1,), {}, limit=9) == '{"*":[1]}'
     with pytest.raises(PayloadTooLarge):
-        Signature(mixed).encode((1, 2, 3, 4), {}, 10)
+        Signature(mixed).encode((1, 2, 3, 4), {}, limit=10)
 
 
-def test_wrapped_partial_and_bound_functions_are_read_too() -> None:
+def test_wrapped_partial_and_bound_functions_have_a_usable_signature() -> None:
     @functools.wraps(plain)
     def wrapper(*args: Any, **kwargs: Any) -> None: ...
 

@@ -1,4 +1,4 @@
-"""A cell's text becomes the value that the parameter's annotation asks for, or is refused with a way out."""
+"""A cell's text is converted to the parameter's annotated type, or is refused with a remedy."""
 
 from dataclasses import dataclass
 from datetime import UTC, date, datetime, time, timedelta
@@ -63,7 +63,7 @@ def read(kind: Any, text: str, **spelling: Any) -> Any:
         (str, "", ""),
     ],
 )
-def test_the_annotation_types_the_cell(kind: Any, text: str, value: object) -> None:
+def test_a_cell_is_converted_to_the_annotated_type(kind: Any, text: str, value: object) -> None:
     assert repr(read(kind, text)) == repr(value)
 
 
@@ -94,7 +94,7 @@ def test_an_ambiguous_or_lossy_cell_is_refused(kind: Any, text: str, advice: str
         read(kind, text)
 
 
-def test_a_declared_spelling_decides() -> None:
+def test_a_declared_decimal_mark_date_format_or_zone_resolves_an_ambiguous_cell() -> None:
     assert [read(Decimal, "1.234", decimal_mark=mark) for mark in ".,"] == [Decimal("1.234"), 1234]
     assert [read(date, "03/04/2030", date_format=order).month for order in ("dmy", "mdy")] == [4, 3]
     assert read(date, "030430", date_format="%d%m%y") == date(2030, 4, 3)

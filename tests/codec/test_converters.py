@@ -287,7 +287,7 @@ def test_a_registered_type_without_eq_may_come_back_with_its_set_in_another_orde
         assert list(round_trip(kind, audience).ids) == list(audience.ids)[::-1]
 
 
-def test_a_registration_replaces_the_form_of_a_dataclass_also_without_the_task() -> None:
+def test_a_registration_overrides_the_json_form_of_a_dataclass_also_in_an_untyped_call() -> None:
     register_type(Card, encode=lambda card: card.number, decode=Card)
     assert stored(Box[Card], Box(Card("1"))) == {"content": "1"}
     assert taking(list[Card]).decode(encode_untyped(([Card("1")],), {}, LIMIT))[1] == {"x": [Card("1")]}

@@ -32,7 +32,7 @@ def passing(function):
 
 
 @pytest.mark.parametrize("decorate", [lambda function: function, passing])
-def test_other_parameters_keep_their_types(app, decorate):
+def test_other_parameters_keep_their_types_beside_an_unresolved_annotation(app, decorate):
     @dataclass
     class Order:
         number: int
@@ -72,7 +72,7 @@ def test_a_union_keeps_its_readable_members(app):
     assert job.refresh().result() == 1
 
 
-def test_hooks_resources_keys_and_retry_functions_are_accepted(app):
+def test_hooks_resources_keys_and_retry_functions_may_have_unresolved_annotations(app):
     seen = []
 
     @app.resource
@@ -99,7 +99,7 @@ def test_hooks_resources_keys_and_retry_functions_are_accepted(app):
     assert (job.refresh().status, seen) == ("succeeded", ["hook", "backoff", "hook"])
 
 
-def test_a_step_may_have_such_parameters(app):
+def test_a_step_function_may_have_unresolved_annotations(app):
     def double(number: Missing) -> int:
         return 2 * number
 

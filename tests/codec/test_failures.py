@@ -1,4 +1,4 @@
-"""Whatever an exception does, its record can be stored, shown and read."""
+"""The failure record of any exception can be stored, shown and read."""
 
 from __future__ import annotations
 
@@ -175,9 +175,9 @@ CASES: list[tuple[str, Any, str]] = [
     ("notes of any kind", lambda: noted("a\0", 5, NoStr()), "noted"),
     ("looped causes", looped, "one"),
     ("long causes", lambda: chained(1_000), "then 999"),
-    ("a group", lambda: grouped(2, 1), "group (2 sub-exceptions)"),
-    ("groups in groups", lambda: grouped(1, 100), "group (1 sub-exception)"),
-    ("wide groups", lambda: grouped(12, 3), "group (12 sub-exceptions)"),
+    ("a group", lambda: grouped(width=2, depth=1), "group (2 sub-exceptions)"),
+    ("groups in groups", lambda: grouped(width=1, depth=100), "group (1 sub-exception)"),
+    ("wide groups", lambda: grouped(width=12, depth=3), "group (12 sub-exceptions)"),
     ("a deep stack", lambda: deep(3_000), "bottom"),
     ("endless recursion", endless, "maximum recursion depth exceeded"),
     ("a huge message", lambda: RuntimeError("x" * 20_000_000), "x" * 1_000),
@@ -300,7 +300,7 @@ def test_a_failure_within_rota_alone_keeps_its_frames() -> None:
 
 
 @pytest.mark.slow
-def test_an_ascii_locale_changes_nothing() -> None:
+def test_failures_are_recorded_and_shown_the_same_under_an_ascii_locale() -> None:
     code = (
         "from rota.codec import failure_of, show\n"
         "try:\n    raise ValueError('🙂 ā \\udc80 \\u202e')\n"

@@ -149,7 +149,7 @@ def test_an_invalid_payload_is_reported_with_its_path() -> None:
         taking(list[Order]).decode('{"x":[{"lines":[{}]}]}')
 
 
-def test_a_loss_is_named_by_its_whole_path() -> None:
+def test_a_value_that_would_change_is_named_by_its_whole_path() -> None:
     class Basket(BaseModel):
         logins: dict[str, list[Annotated[int, AfterValidator(lambda number: number and number + 1)]]]
 

@@ -1,4 +1,4 @@
-"""A result comes back as it was, or is refused where it is made."""
+"""A result round-trips unchanged, or is refused when it is encoded."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ NOON = datetime(2024, 1, 1, 12, tzinfo=UTC)
         (never_returns, None),
     ],
 )
-def test_a_result_comes_back_as_it_was(function: Any, value: Any) -> None:
+def test_a_result_round_trips(function: Any, value: Any) -> None:
     signature = Signature(function)
     assert signature.decode_result(signature.encode_result(value)) == value
 
@@ -76,4 +76,4 @@ def test_a_stored_result_that_does_not_fit_is_refused_with_a_clear_error(text: s
 def test_a_result_that_cannot_be_serialized_does_not_keep_the_task_from_being_called(function: Any) -> None:
     signature = Signature(function)
     signature.check()
-    assert signature.encode((1,), {}, 100) == '{"x":1}'
+    assert signature.encode((1,), {}, limit=100) == '{"x":1}'

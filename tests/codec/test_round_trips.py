@@ -1,4 +1,4 @@
-"""Any value is either refused or comes back as it was."""
+"""Any value either round-trips unchanged or is refused."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Record:
 
 
 def seen(record: Record) -> list[object]:
-    """A record as a list that tells 1.0 from 1 and NaN from nothing else; sets have no order to be told by."""
+    """Return a record as a list that compares 1.0 unequal to 1 and NaN equal to NaN. Sets are sorted."""
     return [sorted(value) if isinstance(value, frozenset) else repr(value) for value in vars(record).values()]
 
 
@@ -63,24 +63,24 @@ def records(x: Record, /, *more: Record, **named: list[Record]) -> None: ...
 
 
 @given(Data, Data)
-def test_plain_data_comes_back_exactly_or_is_refused(x: Any, y: Any) -> None:
+def test_plain_data_round_trips_exactly_or_is_refused(x: Any, y: Any) -> None:
     signature = Signature(anything)
     try:
         text = signature.encode((x,), {"y": y}, LIMIT)
     except ArgumentsError as refused:
-        said = str(refused)
+        refusal = str(refused)
     else:
-        said = ""
-    if said:
-        assert "nan" in said or "inf" in said or "surrogate" in said
+        refusal = ""
+    if refusal:
+        assert "nan" in refusal or "inf" in refusal or "surrogate" in refusal
         return
     _, kwargs = signature.decode(text)
-    # Marshal tells 1 from True and 1.0, and 0.0 from -0.0.
+    # Marshal distinguishes 1 from True and 1.0, and 0.0 from -0.0.
     assert marshal.dumps([kwargs["x"], kwargs["y"]], 2) == marshal.dumps([x, y], 2)
 
 
 @given(st.builds(Record), st.lists(st.builds(Record), max_size=2), st.builds(Record))
-def test_records_come_back_equal_or_are_refused(x: Record, more: list[Record], named: Record) -> None:
+def test_records_round_trip_equal_or_are_refused(x: Record, more: list[Record], named: Record) -> None:
     signature = Signature(records)
     try:
         text = signature.encode((x, *more), {"named": [named]}, LIMIT)

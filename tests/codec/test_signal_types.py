@@ -1,4 +1,4 @@
-"""A described type refuses what plainly does not fit, and never what the type itself accepts."""
+"""The description of a signal's type refuses clear mismatches, and accepts everything that the type accepts."""
 
 from __future__ import annotations
 
@@ -115,7 +115,7 @@ VALUES += ['{"ok":[{"ok":[]}]}', '{"type":"No","note":"a"}', '{"$type":"Model","
 
 
 @pytest.mark.parametrize("kind", EXACT + OTHERS, ids=str)
-def test_a_check_agrees_with_the_decoder(kind: Any) -> None:
+def test_a_type_description_accepts_every_value_that_the_decoder_accepts(kind: Any) -> None:
     described, decode = read_type(describe_type(kind)), value_decoder(kind, "it")
     assert described is not None
     for value in VALUES:

@@ -1,4 +1,4 @@
-"""What is kept of errors, types and values beyond the bounds on their size and depth."""
+"""How errors, types and values are truncated beyond the limits on their size and depth."""
 
 import re
 import traceback

@@ -126,7 +126,7 @@ def test_an_unknown_field_is_refused_in_arguments_cells_and_signals_but_not_in_a
 
 
 @pytest.mark.parametrize("kind", [Ignoring, Renaming, Address | dict[str, int], Fraction])
-def test_a_type_that_takes_other_keys_gets_them(kind, monkeypatch):
+def test_a_type_that_accepts_unknown_fields_is_not_refused(kind, monkeypatch):
     monkeypatch.setitem(REGISTERED, Fraction, Registration(str, lambda value: Fraction(value["storey"])))
     signature_for(kind).validate('{"to":{"storey":3}}')
     assert read_type(describe_type(kind)).mismatch('{"storey":3}') is None
@@ -164,7 +164,7 @@ class Priced(BaseModel):
 
 
 @pytest.mark.parametrize("cls", [Lenient, Priced])
-def test_a_field_that_pydantic_declares_harmless_is_accepted(cls):
+def test_an_ignored_or_computed_pydantic_field_is_accepted(cls):
     def order(item: cls): ...
 
     Signature(order).validate('{"item": {"price": 1, "totalPrice": 1}}')

@@ -1,4 +1,4 @@
-"""A task named without its code takes what has one form in JSON; its own annotations give it back."""
+"""An untyped call stores values that have one JSON form, and the task's annotations restore them."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def task(
 ) -> None: ...
 
 
-def test_the_annotations_give_back_what_was_sent_without_them() -> None:
+def test_the_tasks_annotations_restore_the_arguments_of_an_untyped_call() -> None:
     given = {
         "id": UUID(int=1),
         "when": datetime(2024, 1, 1, tzinfo=UTC),
@@ -75,6 +75,6 @@ def test_an_argument_without_a_json_form_is_refused_with_its_path(args: Any, kwa
         encode_untyped(args, kwargs, LIMIT)
 
 
-def test_the_limit_holds_without_the_code_too() -> None:
+def test_the_payload_limit_applies_to_an_untyped_call() -> None:
     with pytest.raises(PayloadTooLarge, match=r"is 110 bytes and the limit is 100"):
-        encode_untyped(("a" * 100,), {}, 100)
+        encode_untyped(("a" * 100,), {}, limit=100)

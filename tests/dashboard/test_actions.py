@@ -88,7 +88,7 @@ def test_a_long_change_reports_progress_and_any_process_continues_it(
     assert logged(caplog) == [("ada", "edit")] * 2
 
 
-def test_an_incomplete_count_reports_that_and_can_go_on(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_an_incomplete_count_is_marked_and_can_be_continued(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_LOADED", 10)
     for _ in range(15):
         memory.send("greet", name="Ada")
@@ -170,7 +170,7 @@ def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) ->
     memory.drain()
     assert "1 job halted a sequence" in text(client.get("/jobs/change?action=delete&scope=all&state=failed"))
     assert "halted a sequence" not in text(client.get(f"/jobs/change?action=delete&id={second.id}"))
-    assert "sequence" not in text(client.get(f"/jobs/change?action=retry&id={first.id}"))  # it keeps its place
+    assert "sequence" not in text(client.get(f"/jobs/change?action=retry&id={first.id}"))  # it keeps its position
 
 
 def test_the_dialog_of_a_concurrency_limit_suggests_no_rate(client: Client) -> None:
@@ -190,7 +190,7 @@ def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) 
     assert "with a burst" not in text(client.get("/limits"))
 
 
-def test_one_key_of_a_limit_gets_its_own_size_and_loses_it(shop: Shop) -> None:
+def test_the_size_of_one_key_of_a_limit_is_overridden_and_cleared(shop: Shop) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
     client, form = client_of(shop.app), {"name": "api", "key": "acme"}
     idle = text(client.get("/limits?name=api"))

@@ -205,7 +205,7 @@ def test_saved_steps_need_a_decision(memory: Rota, steps: str, result: int) -> N
     assert job.refresh().result() == result
 
 
-def test_the_output_of_another_job_stays(memory: Rota) -> None:
+def test_an_argument_that_is_another_jobs_output_cannot_be_edited(memory: Rota) -> None:
     parent = memory.task(name="six", keep_result=True)(lambda: 6).enqueue()
     job = memory.task(name="divide", retry=False, keep_result=True)(lambda value, by: value / by).enqueue(parent.output, 0)
     memory.drain()
@@ -230,7 +230,7 @@ def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:
     assert memory.paused_tasks() == {}
 
 
-def test_viewers_get_none_of_it(memory: Rota) -> None:
+def test_viewers_cannot_enqueue_edit_arguments_or_pause_tasks(memory: Rota) -> None:
     job, viewer = failed(memory), client_of(memory, "viewer")
     form = {"task": "anything", "id": job.id}
     for path in ("/jobs/new", "/jobs/arguments", "/tasks/pause", "/tasks/resume"):

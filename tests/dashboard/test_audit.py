@@ -41,12 +41,12 @@ def test_a_deleted_job_a_limit_and_a_schedule_name_their_operator(memory):
 def test_a_store_error_reports_and_records_what_was_changed_before_it(memory, monkeypatch):
     monkeypatch.setattr(bulk, "STEP_SECONDS", 600)
     memory.task(name="t")(lambda: None).enqueue_many([()] * 600)
-    client, answers = client_of(memory), [admin_jobs.change]
+    client, remaining_calls = client_of(memory), [admin_jobs.change]
 
     def change_once(*args, **options):
-        if not answers:
+        if not remaining_calls:
             raise StoreUnavailable("the store is unavailable")
-        return answers.pop()(*args, **options)
+        return remaining_calls.pop()(*args, **options)
 
     monkeypatch.setattr(admin_jobs, "change", change_once)
     page = submit(client, client.get("/jobs/change?action=delete&scope=all&task=t"))

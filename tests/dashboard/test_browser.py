@@ -104,7 +104,7 @@ def test_charts_are_drawn_and_show_values_under_the_pointer(page: Page, shop: Sh
     expect(page.get_by_text("in the last 24 hours")).to_be_visible()
 
 
-def test_actions_on_one_job(visits: Visits, shop: Shop, url: str) -> None:
+def test_a_job_is_retried_edited_cancelled_and_deleted_from_its_page(visits: Visits, shop: Shop, url: str) -> None:
     page, job = visits.page(timezone_id="Asia/Tokyo", locale="en-GB"), shop.failed[0]
     page.goto(f"{url}/jobs/{job.id}")
     click(page, "Retry")
@@ -122,7 +122,7 @@ def test_actions_on_one_job(visits: Visits, shop: Shop, url: str) -> None:
     assert not shop.app.store.get([job.id])
 
 
-def test_actions_on_selected_jobs_and_on_a_failure_group(page: Page, shop: Shop, url: str) -> None:
+def test_selected_jobs_are_cancelled_and_a_failure_group_is_retried(page: Page, shop: Shop, url: str) -> None:
     page.goto(f"{url}/jobs?state=queued")
     page.get_by_label("Select all jobs").check()
     page.get_by_label(f"Select job {shop.queued[2].id}").uncheck()
@@ -165,7 +165,9 @@ def test_a_bulk_change_continues_by_itself(page: Page, shop: Shop, url: str, mon
 
 
 @pytest.mark.parametrize("script", [True, False], ids=["script", "no-script"])
-def test_actions_on_queues_limits_and_schedules(visits: Visits, shop: Shop, url: str, script: bool) -> None:
+def test_queues_limits_and_schedules_are_changed_with_and_without_javascript(
+    visits: Visits, shop: Shop, url: str, script: bool
+) -> None:
     page = visits.page(java_script_enabled=script)
     page.goto(f"{url}/queues")
     click(page, "Pause mail")
@@ -262,7 +264,7 @@ def test_a_phone_shows_jobs_first_and_the_sorted_column_of_tasks(visits: Visits,
         expect(page.locator("th[aria-sort]")).to_be_in_viewport(ratio=1)
 
 
-def test_the_keyboard_and_the_theme_switch(page: Page, url: str) -> None:
+def test_keyboard_shortcuts_and_the_theme_switch_work(page: Page, url: str) -> None:
     page.goto(f"{url}/")
     page.keyboard.press("Tab")
     expect(page.get_by_role("link", name="Skip to content")).to_be_focused()

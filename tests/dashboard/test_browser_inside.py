@@ -17,7 +17,7 @@ from support.workers import eventually, working
 pytestmark = pytest.mark.slow
 
 
-def test_a_worker_leaks(page, memory, monkeypatch):
+def test_a_workers_memory_growth_is_shown(page, memory, monkeypatch):
     monkeypatch.setattr("rota.worker.history.FLUSH_INTERVAL", 0.2)
     leaked = []
     leak = memory.task(name="thumbnail")(lambda: leaked.append(b"x" * 60_000_000))
@@ -33,7 +33,7 @@ def test_a_worker_leaks(page, memory, monkeypatch):
         usable(page)
 
 
-def test_somebody_deleted_jobs(visits, memory, monkeypatch):
+def test_the_audit_log_shows_who_deleted_jobs_and_when(visits, memory, monkeypatch):
     monkeypatch.setenv("ROTA_USER", "bo")
     jobs = memory.task(name="receipt")(lambda: None).enqueue_many([()] * 40)
     with running(memory, Change(Transition.DELETE), len(jobs)) as bulk:

@@ -80,7 +80,7 @@ def test_a_page_that_opens_during_an_outage_is_not_live(page: Page, tmp_path: Pa
         expect(page.locator("#live")).to_have_text("Not updating")
 
 
-def test_no_control_changes_with_the_time_alone(page: Page, shop: Shop) -> None:
+def test_controls_stay_the_same_when_only_time_passes(page: Page, shop: Shop) -> None:
     """The focus on such a control would pause updates."""
     changed = """async () => {
         const fresh = new DOMParser().parseFromString(await (await fetch(location.href)).text(), "text/html");

@@ -14,7 +14,7 @@ from support.app_helpers import states
 pytestmark = pytest.mark.slow
 
 
-def test_an_approval_was_forgotten(page, clock):
+def test_a_forgotten_approval_is_found_and_sent(page, clock):
     with Rota("memory://", clock=clock) as app, served(app, refresh=3_600) as url:
         publish = app.task(name="blog.publish")(lambda post_id: current_job().receive("approval", bool))
         refund = app.task(name="shop.refund")(lambda order_id: current_job().receive("webhook", bool, timeout="2d"))

@@ -27,7 +27,7 @@ def shop(tmp_path: Path, clock: Clock) -> Iterator[Rota]:
         yield app
 
 
-def test_a_job_hangs_in_a_socket_call(page: Page, shop: Rota, clock: Clock) -> None:
+def test_a_job_that_hangs_in_a_socket_call_is_reported_with_its_stack(page: Page, shop: Rota, clock: Clock) -> None:
     ours, partner = socket.socketpair()
     started = threading.Event()
 
@@ -56,7 +56,7 @@ def test_a_job_hangs_in_a_socket_call(page: Page, shop: Rota, clock: Clock) -> N
         expect(page.locator("#explanation")).to_contain_text("calls raise_if_stopping")
 
 
-def test_one_queue_starves_another(page: Page, shop: Rota, clock: Clock) -> None:
+def test_a_starved_queue_is_reported_with_its_cause(page: Page, shop: Rota, clock: Clock) -> None:
     started, may_end, over = threading.Semaphore(0), threading.Semaphore(0), threading.Event()
 
     @shop.task(name="export", queue="exports")

@@ -66,7 +66,7 @@ def test_the_overview_is_green_only_without_failed_jobs(memory: Rota) -> None:
     assert "No problems" in text(client.get("/"))
 
 
-def test_retry_all_takes_what_failed_and_nothing_that_is_due_later(app: Rota) -> None:
+def test_retry_all_selects_failing_jobs_and_not_snoozed_or_delayed_ones(app: Rota) -> None:
     @app.task(name="mail", retry=600, max_attempts=3)
     def mail(subject: str) -> None:
         raise Snooze(600) if subject == "snoozes" else KeyError(subject)
@@ -119,7 +119,7 @@ def test_followers_that_were_left_cancelled_are_reported_and_revived(app: Rota) 
     assert states(follower, unwanted) == ["queued", "cancelled"]
 
 
-def test_a_confirmation_shows_its_jobs_and_who_waits_for_them(memory: Rota) -> None:
+def test_a_confirmation_shows_its_jobs_and_counts_their_followers(memory: Rota) -> None:
     parents = [memory.send("charge", order_id=order) for order in (4711, 14711, 47110)]
     memory.named("ship").using(after=parents[0]).enqueue()
     client = client_of(memory)

@@ -54,5 +54,5 @@ def test_a_search_can_be_corrected(client: Client) -> None:
     assert "ends before it begins" in text(refused)
 
 
-def test_a_state_in_any_case(shop: Shop, client: Client) -> None:
+def test_the_state_filter_is_case_insensitive(shop: Shop, client: Client) -> None:
     assert set(listed(client.get("/jobs?state=FAILED"))) == {job.id for job in shop.failed}

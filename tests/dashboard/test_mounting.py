@@ -63,7 +63,7 @@ def test_in_flask_every_link_stays_under_the_prefix(shop: Shop) -> None:
     assert urljoin(f"{root}queues/pause", paused.location) == f"{root}queues"
 
 
-def test_behind_a_proxy_that_ends_tls_and_strips_a_prefix(shop: Shop) -> None:
+def test_links_work_behind_a_proxy_that_terminates_tls_and_strips_a_prefix(shop: Shop) -> None:
     client, outside = client_of(shop.app, allowed_hosts=["ops.example.com"]), "https://ops.example.com:8443/tools/rota/"
     headers = {"Host": "127.0.0.1:8765", "X-Forwarded-Host": "ops.example.com:8443", "X-Forwarded-Proto": "https"}
     path = f"jobs/{shop.failed[0].id}"
@@ -80,7 +80,7 @@ def test_the_host_supplies_links_back_to_its_site(memory: Rota) -> None:
     assert re.search(r'href="/logout\?next=/queues">.*Sign out</a>', page)
 
 
-def test_in_fastapi_under_a_prefix(shop: Shop) -> None:
+def test_the_dashboard_works_in_fastapi_under_a_prefix(shop: Shop) -> None:
     import uvicorn
     from fastapi import FastAPI
 
@@ -129,7 +129,7 @@ def test_under_a_host_that_rewrites_the_path_every_link_stays_under_the_prefix(s
 
 
 @pytest.mark.parametrize("slash", ["", "/"])
-def test_the_http_api_works_under_such_a_host_too(memory: Rota, slash: str) -> None:
+def test_the_http_api_works_under_a_host_that_rewrites_the_path(memory: Rota, slash: str) -> None:
     memory.task(name="ping")(lambda: None)
     client = litestar_mount("/api", Api(memory, authorize=lambda _: Grant("shop", actions=["enqueue", "read"], tasks=["ping"])))
     created = client.post(f"/api/v1/tasks/ping/jobs{slash}", json={})
@@ -185,7 +185,7 @@ def test_the_command_takes_a_password_and_logs_actions(url: str, tmp_path: Path)
 
 
 @pytest.mark.slow
-def test_the_demo_keeps_working(tmp_path: Path) -> None:
+def test_the_demo_dashboard_shows_jobs_and_charts(tmp_path: Path) -> None:
     with command("--demo", errors=tmp_path / "log") as link:
         root, _, token = link.partition("?token=")
         for state in ("succeeded", "failed", "held"):

@@ -1,4 +1,4 @@
-"""A page and a command offer only what will work, and say what happened."""
+"""Pages and commands offer only actions that will work, and report their outcome."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Three incidents in Chromium, on a store with 10,000 jobs: each is understood in two clicks and put right in three more."""
+"""Three incidents in Chromium, on a store with 10,000 jobs: each is diagnosed in two clicks and fixed in three more."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def site(large_store: str) -> Iterator[Site]:
         yield Site(app, address)
 
 
-def test_a_task_fails_on_every_attempt_after_a_deploy(page: Page, site: Site) -> None:
+def test_a_task_that_fails_after_a_deploy_is_diagnosed_and_retried(page: Page, site: Site) -> None:
     receipt = site.declare("receipt", retry=600)
     site.broken.add("receipt")
     jobs, reminder = receipt.enqueue_many([(order,) for order in range(50)]), receipt.using(delay="30d").enqueue(99)

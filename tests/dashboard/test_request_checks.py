@@ -44,7 +44,7 @@ def test_a_request_without_a_host_header_has_the_name_of_the_server():
     check_host(Request({"SERVER_NAME": "jobs.test"}), ["jobs.test"])
 
 
-def test_a_request_without_an_origin_needs_the_browsers_word():
+def test_a_request_without_an_origin_needs_the_sec_fetch_site_header():
     check_same_origin(request(headers={"Sec-Fetch-Site": "same-origin"}), [])
     with pytest.raises(Forbidden):
         check_same_origin(request(""), [])

@@ -1,4 +1,4 @@
-"""What the pages show beyond their bounds: the rows that matter most, and a count of the rest or a way to it."""
+"""What the pages show when data exceeds their limits: the most important rows, and a count of the others or a link to them."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def test_undeclared_tasks_are_listed_only_if_they_are_among_the_busiest(memory: 
     assert sorted(row_names(client_of(memory).get("/tasks").text)) == ["declared", "t2", "t3"]
 
 
-def test_the_pages_of_schedules_have_each_once(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paging_lists_each_schedule_once(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.dashboard.views.schedules._PAGE_SIZE", 2)
     poll = memory.task(name="poll")(lambda: None)
     for number in range(4):
@@ -106,7 +106,7 @@ def test_the_pages_of_schedules_have_each_once(memory: Rota, monkeypatch: pytest
     assert "Next page" not in text(second)
 
 
-def test_the_pages_of_workflows_have_each_once(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_paging_lists_each_workflow_once(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.dashboard.views.workflows.PAGE_SIZE", 2)
     ask = memory.task(name="ask")(lambda: current_job().receive("approval"))
     ids = [ask.enqueue().id for _ in range(3)]
@@ -186,7 +186,10 @@ def test_a_retry_offers_the_followers_without_reading_them_all(
 
 
 def test_the_box_of_a_large_group_drops_a_word_and_keeps_its_numbers() -> None:
-    nodes = [Node([Member("id", State.FAILED, None)], Waiting(total, total - 1, 1, 0)) for total in (10, 10_000)]
+    nodes = [
+        Node([Member("id", State.FAILED, None)], Waiting(total=total, succeeded=total - 1, failed=1, open=0))
+        for total in (10, 10_000)
+    ]
     assert [_box(node, 0, 0).detail for node in nodes] == ["9 of 10 succeeded, 1 not", "9,999 of 10,000, 1 not"]
 
 
@@ -196,5 +199,5 @@ def test_only_the_first_forecasts_of_a_page_account_for_arrivals(monkeypatch: py
         sample(app, 500)
         clock.forward(120)
         forecaster = Forecaster(SimpleNamespace(app=app, store=app.store, now=app.now()))
-        first, second = (forecaster.forecast("default", 600, 100, []) for _ in range(2))
+        first, second = (forecaster.forecast("default", waiting=600, per_minute=100, counts=[]) for _ in range(2))
     assert (first.is_growing, second.is_growing, second.empty_in) == (True, False, 360 * SECOND)

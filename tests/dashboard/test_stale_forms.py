@@ -41,7 +41,7 @@ def add_worker(app, **fields):
     return row
 
 
-def test_every_route_that_changes_something_refuses_a_state_that_its_page_did_not_show(memory):
+def test_every_changing_route_refuses_a_stale_form(memory):
     shop, client = fill(memory), client_of(memory)
     flow = memory.task(name="flow", queue="flows")(lambda: current_job().receive("approval", bool)).enqueue()
     memory.drain(["flows"])

@@ -90,7 +90,7 @@ def test_a_form_lists_the_values_of_an_enum_and_the_fields_of_a_class(memory: Ro
     assert '"speed"?: "slow" | "fast"' in text(client.get("/schedules/edit?task=ship"))
 
 
-def test_invalid_json_is_called_that(memory: Rota) -> None:
+def test_invalid_json_is_reported_as_invalid_json(memory: Rota) -> None:
     job, client = failed(declare(memory), extra={"a": 1}), client_of(memory)
     assert "is not valid JSON" in text(edit(client, job, extra='{"a": 2'))
     assert "is not valid JSON" in text(post(client, "/jobs/new", {"task": "ship", "arg-to": "{'street': 'x'}"}))

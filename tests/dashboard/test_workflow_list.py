@@ -1,4 +1,4 @@
-"""The page that lists workflows, with where each stands."""
+"""The page that lists workflows and their current steps."""
 
 from __future__ import annotations
 
@@ -70,7 +70,7 @@ def test_a_failed_workflow_names_the_step_of_its_last_uncaught_error(memory: Rot
     assert shown in rows(memory, "state=failed")[job.id]
 
 
-def test_a_failed_workflow_names_the_step_that_gave_up(memory: Rota) -> None:
+def test_a_failed_workflow_names_the_step_that_ran_out_of_attempts(memory: Rota) -> None:
     @memory.task(max_attempts=1)
     def order() -> None:
         current_job().step("reserve", lambda: 1)

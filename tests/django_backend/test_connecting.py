@@ -34,7 +34,9 @@ print(job.result())
 
 
 @pytest.mark.slow
-def test_a_backends_token_a_service_file_and_a_role(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_store_connects_with_a_backends_token_a_service_file_and_a_role(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
     with guarded_postgres() as (server, rotate):
         rotate("first")
         (tmp_path / "token").write_text("first")
@@ -67,7 +69,9 @@ MIGRATE = ("-m", "django", "migrate")
 
 
 @pytest.mark.slow
-def test_reads_in_a_transaction_that_holds_the_poolers_only_connection(postgres_server: PostgresServer, tmp_path: Path) -> None:
+def test_reads_work_in_a_transaction_that_holds_the_poolers_only_connection(
+    postgres_server: PostgresServer, tmp_path: Path
+) -> None:
     with postgres_server.database() as url, running_pgbouncer(postgres_server.directory, default_pool_size=1) as pooler:
         python(tmp_path, *MIGRATE, DATABASES={"default": database_of(url)})
         direct = database_of(url)

@@ -20,7 +20,7 @@ def sqlite(folder: Path, name: str = "site.db") -> dict[str, object]:
     return database_of(f"sqlite:///{folder / name}")
 
 
-def test_store_in_the_projects_database(shared_url: str, tmp_path: Path) -> None:
+def test_a_store_in_the_projects_database_passes_the_scenarios(shared_url: str, tmp_path: Path) -> None:
     project = Project(tmp_path, database_of(shared_url), databases={"other": sqlite(tmp_path, "other.db")}, **MAIL)
     own = ["renamed_database"] if shared_url.startswith("sqlite") else ["postgres_urls", "drain_keeps_the_callers_transaction"]
     common = ["transactions", "results", "failures", "signals", "options", "times", "plain_tasks_and_mail", "connections"]

@@ -1,4 +1,4 @@
-"""`examples/django` works as its README says."""
+"""`examples/django` works as its README describes."""
 
 import os
 import shutil

@@ -311,7 +311,7 @@ with django.test.override_settings(TASKS={"default": {"BACKEND": "rota.django.Im
 
 @pytest.mark.slow
 @pytest.mark.skipif(find_spec("django_tenants") is None, reason="the environments of other Django versions lack it")
-def test_django_tenants_with_own_hooks_and_with_instrument(postgres_server: PostgresServer, folder: Path) -> None:
+def test_django_tenants_works_with_custom_hooks_and_with_instrument(postgres_server: PostgresServer, folder: Path) -> None:
     [guide] = [
         code for code in re.findall(r"```py\w*\n(.*?)```", GUIDE.read_text(), re.DOTALL) if "tenants.instrument()" in code
     ]

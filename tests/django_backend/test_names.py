@@ -1,4 +1,4 @@
-"""Rota leaves the project its names, accepts Django's flags, and tells how to make a task known."""
+"""Rota does not shadow the project's names, accepts Django's flags, and explains how to register an unknown task."""
 
 from __future__ import annotations
 

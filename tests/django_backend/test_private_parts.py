@@ -86,7 +86,7 @@ assert [job.task for job in app.jobs()] == ["real"], "the test has used the real
     ],
     ids=lambda case: case.split()[1],
 )
-def test_a_missing_part_is_named(case, tmp_path, monkeypatch):
+def test_a_missing_private_django_attribute_is_named_in_the_error(case, tmp_path, monkeypatch):
     import django
 
     arguments = case.format(tasks="django.tasks" if django.VERSION >= (6, 0) else "django_tasks").split()

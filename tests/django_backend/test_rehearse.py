@@ -48,7 +48,7 @@ from django.test import TestCase
 from rota.testing import rehearse
 
 class Rehearsal(TestCase):
-    def test_it_sees_the_data_of_the_test(self):
+    def test_a_rehearsal_sees_the_data_of_the_test(self):
         exec({FILL.replace(", remind.enqueue(2)", "")!r}, names := {{}})
         self.assertEqual([job.verdict for job in rehearse(names["get_app"]())], ["ok", "ok"])
 """

@@ -1,4 +1,4 @@
-"""Hooks run in the surroundings of their job, and enqueue hooks in those of their caller."""
+"""Hooks run in the tenant, connection and thread of their job, and enqueue hooks in those of their caller."""
 
 from __future__ import annotations
 
@@ -149,6 +149,6 @@ app.drain()
 """
 
 
-def test_a_gathered_job_inherits_a_priority_that_nothing_sets(tmp_path: Path) -> None:
+def test_a_gathered_job_without_its_own_priority_inherits_its_parents(tmp_path: Path) -> None:
     output = python(tmp_path, "-c", PRELUDE + PRIORITIES, DATABASES={"default": sqlite(tmp_path)})
     assert output.splitlines()[0] == "[-10, 0, 3]"

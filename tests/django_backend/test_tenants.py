@@ -292,7 +292,7 @@ assert run_until(1) == expected, ran
 """)
 
 
-def test_names_from_before_instrument_are_reported_until_they_are_dealt_with(run: Callable[[str], str]) -> None:
+def test_names_from_before_instrument_are_reported_until_they_are_replaced_or_removed(run: Callable[[str], str]) -> None:
     run("""
 def reported():
     return [problem.subject for problem in app.check(jobs=True) if problem.name == "tenant-names"]
@@ -432,7 +432,7 @@ assert follower.refresh().status == "cancelled"
 """)
 
 
-def test_workers_and_running_jobs_see_what_they_need_in_a_confined_tenant(run: Callable[[str], str]) -> None:
+def test_confinement_lets_workers_see_all_jobs_and_a_running_job_those_of_its_tenant(run: Callable[[str], str]) -> None:
     run(f"""
 tenants.instrument()
 {THREE_JOBS}
@@ -513,7 +513,7 @@ assert status() == 200
 """)
 
 
-def test_without_confine_keys_are_the_tenants_and_all_jobs_are_reached(run: Callable[[str], str]) -> None:
+def test_without_confine_keys_are_scoped_to_the_tenant_and_all_jobs_are_visible(run: Callable[[str], str]) -> None:
     run(f"""
 tenants.instrument(confine=False)
 {THREE_JOBS}
@@ -563,7 +563,7 @@ assert log.getvalue().count("which Rota replaces") == 1
 """)
 
 
-def test_a_hook_and_a_declared_schedule_mean_the_present_tenant_of_a_name(run: Callable[[str], str]) -> None:
+def test_a_hook_and_a_declared_schedule_resolve_a_name_to_its_current_tenant(run: Callable[[str], str]) -> None:
     run("""
 tenants.instrument()
 for_tenant("acme").enqueue("first")

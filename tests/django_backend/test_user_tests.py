@@ -71,14 +71,14 @@ def _kinds(*kinds: str) -> pytest.MarkDecorator:
 
 @_kinds("sqlite-memory", "postgres", "redis-url", "redis-app")
 @pytest.mark.slow
-def test_manage_py_test(project: Project) -> None:
+def test_the_projects_tests_pass_under_manage_py_test(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases")
 
 
 @_kinds("sqlite-memory", "sqlite-file", "postgres")
 @pytest.mark.slow
 @pytest.mark.full(unless="postgres")
-def test_parallel(project: Project) -> None:
+def test_the_projects_tests_pass_in_parallel(project: Project) -> None:
     assert "Ran 16 tests" in project.run(*TEST, "bakery.django_cases", "--parallel=2")
 
 
@@ -96,7 +96,7 @@ def test_the_manuals_recipes_run_with_both_kinds_of_task(project: Project) -> No
 
 @_kinds("postgres")
 @pytest.mark.slow
-def test_every_way_to_run_jobs_in_a_test_case(project: Project) -> None:
+def test_every_way_to_run_jobs_works_in_a_test_case(project: Project) -> None:
     assert "Ran 8 tests" in project.run(*TEST, "bakery.running_cases")
 
 
@@ -109,7 +109,7 @@ def test_a_kept_test_database_has_no_jobs_for_the_next_run(project: Project) -> 
 
 @_kinds("redis-url")
 @pytest.mark.full
-def test_parallel_with_spawned_processes(project: Project) -> None:
+def test_the_projects_tests_pass_in_parallel_with_spawned_processes(project: Project) -> None:
     assert "Ran 16 tests" in project.run("-c", SPAWN, *TEST[2:], "bakery.django_cases", "--parallel=2")
 
 
@@ -122,7 +122,7 @@ def test_database_store_refuses_the_real_database(project: Project) -> None:
 @pytest.mark.skipif(find_spec("pytest_django") is None, reason="runs in the environments of acceptance/test_versions.py")
 @_kinds("sqlite-memory", "postgres", "redis-app")
 @pytest.mark.slow
-def test_pytest_django(project: Project) -> None:
+def test_the_projects_tests_pass_under_pytest_django(project: Project) -> None:
     (project.folder / "pytest.ini").write_text("[pytest]\n")
     # In their own folder, pytest would import the packages of this suite above them.
     cases, leaks = (shutil.copy(PROJECT / f"bakery/{name}_cases.py", project.folder) for name in ("pytest", "leak"))

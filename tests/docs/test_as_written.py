@@ -1,4 +1,4 @@
-"""What the documentation tells people to do works when it is done: the README's queue, and the rights of users of servers."""
+"""The documentation's instructions work as written: the README's example, and the permissions of database users."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_the_readmes_queue_runs_as_written(tmp_path: Path) -> None:
     [tasks] = re.findall(r"```python\n(# tasks\.py\n.*?)```", readme, re.DOTALL)
     [enqueue] = re.findall(r'^\$ python -c "(.*)"$', readme, re.MULTILINE)
     [worker] = re.findall(r"^\$ (rota worker .*)$", readme, re.MULTILINE)
-    [said] = re.findall(r"^receipt .*$", readme, re.MULTILINE)
+    [expected_line] = re.findall(r"^receipt .*$", readme, re.MULTILINE)
     assert len([line for line in tasks.splitlines() if line.strip()]) <= 10
     (tmp_path / "tasks.py").write_text(tasks)
     environment = {**os.environ, "PYTHONUNBUFFERED": "1"}
@@ -49,7 +49,7 @@ def test_the_readmes_queue_runs_as_written(tmp_path: Path) -> None:
     try:
         subprocess.run([sys.executable, "-c", enqueue], cwd=tmp_path, env=environment, check=True, timeout=SOON)
         end, pause = monotonic() + SOON, Event()
-        while said not in output.read_text().splitlines():
+        while expected_line not in output.read_text().splitlines():
             assert process.poll() is None, "the worker ended"
             assert monotonic() < end, "the job did not run"
             pause.wait(0.05)
@@ -72,7 +72,7 @@ def test_the_readmes_limited_task_is_held_as_shown(tmp_path: Path) -> None:
             reader.type(command, [re.sub(r"\d+ s\b|\d{4}-\S+ \S+\+00:00", "...", line) for line in shown])
 
 
-def test_a_role_with_the_documented_rights_can_work_and_cannot_make_tables(postgres_server: PostgresServer) -> None:
+def test_a_role_with_the_documented_rights_can_work_and_cannot_create_tables(postgres_server: PostgresServer) -> None:
     guide = (ROOT / "docs" / "stores" / "migrations.md").read_text("utf-8")
     [grants] = re.findall(r"```sql\n(.*?)```", guide, re.DOTALL)
     with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as owner:

@@ -1,4 +1,4 @@
-"""The documentation forgets nothing: every option, event, state, move and problem is in a guide, every command is real."""
+"""Every option, event, state, transition and problem is in a guide, and every documented command exists."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_every_option_is_in_a_guide() -> None:
     assert [name for name in names if f"`{name}`" not in GUIDES and not re.search(rf"\b{name}=", GUIDES)] == []
 
 
-def test_every_event_state_move_and_problem_is_in_a_guide() -> None:
+def test_every_event_state_transition_and_problem_is_in_a_guide() -> None:
     assert [word for word in (*EventKind, *State, *ProblemKind) if f"`{word}`" not in GUIDES] == []
     arrows = " ".join(re.findall(r"--> \w+: (.*)", GUIDES)).replace(",", "").split()
     assert [move for move in Transition if move not in arrows and f"`{move}`" not in GUIDES] == []
@@ -117,13 +117,13 @@ def links() -> Iterator[tuple[str, str]]:
                 yield str(page.relative_to(ROOT)), target
 
 
-def test_every_link_leads_somewhere() -> None:
+def test_every_link_has_a_target() -> None:
     found = sorted(set(links()))
     assert found
-    assert [link for link in found if not leads_somewhere(*link)] == []
+    assert [link for link in found if not has_target(*link)] == []
 
 
-def leads_somewhere(page: str, target: str) -> bool:
+def has_target(page: str, target: str) -> bool:
     path, _, anchor = target.partition("#")
     place = (ROOT / page).parent / path if path else ROOT / page
     return place.exists() and (not anchor or anchor in anchors(place.resolve()))

@@ -1,4 +1,4 @@
-"""The examples in the README, the documentation and the docstrings run as they stand, and leave nothing behind."""
+"""The examples in the README, the documentation and the docstrings run as written, and leave no files behind."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ MODULES = [
 
 
 @pytest.fixture(autouse=True)
-def somewhere_else(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def empty_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """What an example writes goes to a folder of its own."""
     monkeypatch.chdir(tmp_path)
     monkeypatch.delenv("ROTA_URL", raising=False)

@@ -1,4 +1,4 @@
-"""What the documentation shows of a file is in that file, line for line."""
+"""Every excerpt in the documentation matches its source file line for line."""
 
 from __future__ import annotations
 

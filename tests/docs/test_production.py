@@ -104,7 +104,7 @@ def deployment(tmp_path: Path) -> Iterator[Deployment]:
 
 
 def write_project(project: Path, environment: dict[str, str]) -> None:
-    """Save the tutorial's code as its last step leaves it, and do what the page says before it starts Compose."""
+    """Save the tutorial's code as its last step leaves it, and follow the page's steps before it starts Compose."""
     project.mkdir()
     reader = Reader(project, environment)
     for block in re.findall(r"(?ms)^```python\n(.*?)^```", (DOCS / "getting-started" / "tutorial.md").read_text("utf-8")):

@@ -1,4 +1,4 @@
-"""The manual is whole as plain Markdown: what is generated is up to date, and every page and public name can be reached."""
+"""The manual is complete as plain Markdown: generated text is up to date, and every page and public name is reachable."""
 
 from __future__ import annotations
 

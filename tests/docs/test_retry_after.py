@@ -8,7 +8,7 @@ from pathlib import Path
 GUIDE = Path(__file__).parents[2] / "docs/tasks/limits.md"
 
 
-def test_it_reads_seconds_and_a_date():
+def test_the_guide_parses_retry_after_as_seconds_and_as_a_date():
     code = "".join(re.findall(r"```python\n(.*?)```", GUIDE.read_text("utf-8"), re.DOTALL))
     names = {"__name__": "tasks"}
     exec(code.replace("sqlite:///jobs.db", "memory://"), names)

@@ -40,6 +40,6 @@ def test_a_page_works_from_an_empty_folder(page: Path, installed: dict[str, str]
         assert reader.lines_read
 
 
-def test_every_how_to_runs_beside_a_real_worker() -> None:
+def test_every_how_to_runs_with_a_real_worker() -> None:
     pages = sorted((DOCS / "how-to").glob("*.md"))
     assert [page.name for page in pages if page not in WALKTHROUGHS or "memory://" in page.read_text("utf-8")] == []

@@ -1,4 +1,4 @@
-"""Isolated tasks and their hooks, which stand in another module; their own processes import both."""
+"""Isolated tasks whose hooks are in another module. Their processes import both."""
 
 from __future__ import annotations
 
@@ -7,17 +7,17 @@ from contextvars import ContextVar
 from rota import Rota
 
 app = Rota("memory://")
-said: ContextVar[str] = ContextVar("said", default="nothing")
+marker: ContextVar[str] = ContextVar("marker", default="nothing")
 
 
 @app.task(isolated=True, keep_result=True)
 def plain() -> str:
-    return said.get()
+    return marker.get()
 
 
 @app.task(isolated=True, keep_result=True)
 async def coroutine() -> str:
-    return said.get()
+    return marker.get()
 
 
 @app.task(isolated=True, keep_result=True)

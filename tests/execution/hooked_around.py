@@ -4,18 +4,18 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator, Iterator
 
-from execution.hooked import app, said
+from execution.hooked import app, marker
 from rota import CurrentJob
 
 
 @app.around
 def outer(job: CurrentJob) -> Iterator[None]:
-    token = said.set(f"attempt {job.attempt}")
+    token = marker.set(f"attempt {job.attempt}")
     yield
-    said.reset(token)
+    marker.reset(token)
 
 
 @app.around
 async def inner(job: CurrentJob) -> AsyncIterator[None]:
-    said.set(f"{said.get()} of {job.task}")
+    marker.set(f"{marker.get()} of {job.task}")
     yield

@@ -94,10 +94,10 @@ def test_a_task_function_that_fails_does_not_raise_in_the_caller(app: Rota, capl
     [(Retry(5, "busy"), "busy"), (Abandon("refunded"), "refunded"), (Snooze(60), "snoozed: eager mode runs a job once")],
 )
 def test_a_control_exception_fails_the_job_because_eager_mode_never_waits(app: Rota, signal: Exception, reason: str) -> None:
-    def body() -> None:
+    def function() -> None:
         raise signal
 
-    job = app.task(name="t")(body).enqueue()
+    job = app.task(name="t")(function).enqueue()
     assert (job.status, job.reason, len(job.attempts())) == (State.FAILED, reason, 1)
 
 
@@ -156,7 +156,7 @@ def test_an_undeclared_task_cannot_be_run(app: Rota) -> None:
         app.send("elsewhere")
 
 
-def test_there_is_nothing_to_find_or_change(app: Rota) -> None:
+def test_eager_jobs_cannot_be_looked_up_or_changed(app: Rota) -> None:
     job = app.task(name="t")(lambda: None).enqueue()
     for change in (job.cancel, job.retry, job.delete, lambda: app.cancel(job.id)):
         with pytest.raises(NotSupported, match="eager mode stores no jobs"):
@@ -165,7 +165,7 @@ def test_there_is_nothing_to_find_or_change(app: Rota) -> None:
         app.get(job.id)
 
 
-def test_progress_is_in_the_row(app: Rota) -> None:
+def test_the_progress_of_an_eager_job_is_in_its_row(app: Rota) -> None:
     job = app.task(name="t")(lambda: current_job().progress(1, 2)).enqueue()
     assert job.row.progress.startswith('{"done":1,"total":2,"note":"","at":')
 

@@ -197,7 +197,11 @@ def test_a_wait_that_blocks_the_loop_of_its_job_raises(memory: Rota, monkeypatch
                 memory.task(lambda: None, name="follows").using(after=job).enqueue().wait(30)
             with pytest.raises(ConfigError, match="use amap"):
                 list(echo.map([1], timeout=30))
-            memory.store.join(WorkerRow("far", "far", "far", 1, None, [echo.name], 1, 10**8, "1"))
+            memory.store.join(
+                WorkerRow(
+                    "far", "far", host="far", pid=1, queues=None, tasks=[echo.name], concurrency=1, lease=10**8, version="1"
+                )
+            )
             monkeypatch.setattr("rota.rules.workers.prefetch._STARTED_AFTER", 10**9)  # the machine may pause
             with pytest.raises(WaitTimeout):  # the other worker could run it
                 echo.enqueue(2).wait(0.1)

@@ -1,4 +1,4 @@
-"""Hooks that go wrong: what they do is told, and concerns no job."""
+"""Faulty hooks: how their errors are reported, and when they affect the job."""
 
 from __future__ import annotations
 
@@ -42,20 +42,20 @@ def raising(error: BaseException, after: bool) -> list[Any]:
 def test_an_error_in_an_around_hook_ends_the_attempt_and_leaves_the_other_hooks(
     here: Rota, error: BaseException, after: bool
 ) -> None:
-    told: list[str] = []
-    for each in (around_hooks("a", told)[0], *raising(error, after), around_hooks("b", told)[1]):
+    calls: list[str] = []
+    for each in (around_hooks("a", calls)[0], *raising(error, after), around_hooks("b", calls)[1]):
         here.around(each)
-    for task in sync_and_async_tasks(here, lambda: told.append("body")):
-        told.clear()
+    for task in sync_and_async_tasks(here, lambda: calls.append("function")):
+        calls.clear()
         outcome = work(here, task)
         assert (outcome != "succeeded", outcome.startswith("failed: the task ran, but")) == (True, after)
-        assert told[:-1] == (["a in", "b in", "body", "b out"] if after else ["a in"])
-        assert told[-1].startswith("a ")
+        assert calls[:-1] == (["a in", "b in", "function", "b out"] if after else ["a in"])
+        assert calls[-1].startswith("a ")
 
 
 @pytest.mark.parametrize("error", ERRORS, ids=lambda error: type(error).__name__)
 @pytest.mark.slow(unless="run-Cancelled|eager-Generator")
-def test_an_error_in_a_later_hook_is_reported_and_affects_no_job(
+def test_an_error_in_a_success_or_failure_hook_is_logged_and_affects_no_job(
     here: Rota, error: BaseException, caplog: pytest.LogCaptureFixture
 ) -> None:
     def wrong(*_: object) -> None:
@@ -64,17 +64,17 @@ def test_an_error_in_a_later_hook_is_reported_and_affects_no_job(
     async def awaited(*_: object) -> None:
         raise error
 
-    told: list[str] = []
+    calls: list[str] = []
     for each in (wrong, awaited):
         here.on_success(each)
         here.on_failure(each)
-    here.on_success(lambda job, result: told.append("success"))
-    here.on_failure(lambda job, failure: told.append("failure"))
+    here.on_success(lambda job, result: calls.append("success"))
+    here.on_failure(lambda job, failure: calls.append("failure"))
     good = here.task(name="good")(lambda: None)
     bad = here.task(name="bad", max_attempts=1)(lambda: 1 / 0)
     assert work(here, good) == "succeeded"
     assert work(here, bad) == "failed: division by zero"
-    assert told == ["success", "failure"]
+    assert calls == ["success", "failure"]
     assert [caplog.text.count(f"the {when} hook") for when in ("on_success", "on_failure")] == [2, 2]
 
 
@@ -147,7 +147,7 @@ def test_an_around_hook_that_returns_before_its_yield_fails_the_attempt(here: Ro
 
 
 @pytest.mark.parametrize(
-    ("body", "status", "reason"),
+    ("function", "status", "reason"),
     [
         (lambda: 1 / 0, "failed", "no retry can help"),
         (lambda: Retry(60, "later"), "scheduled", "later"),
@@ -155,7 +155,7 @@ def test_an_around_hook_that_returns_before_its_yield_fails_the_attempt(here: Ro
     ],
     ids=["error", "decision", "wait"],
 )
-def test_an_around_hook_decides_only_about_an_ordinary_error(memory: Rota, body: Any, status: str, reason: str) -> None:
+def test_an_around_hook_can_replace_only_an_ordinary_error(memory: Rota, function: Any, status: str, reason: str) -> None:
     @memory.around
     def give_up(job: CurrentJob) -> Iterator[None]:
         try:
@@ -163,7 +163,7 @@ def test_an_around_hook_decides_only_about_an_ordinary_error(memory: Rota, body:
         except Exception as error:
             raise Abandon("no retry can help") from error
 
-    job = memory.task(name="work")(body).enqueue()
+    job = memory.task(name="work")(function).enqueue()
     memory.drain()
     assert (job.refresh().status, job.reason) == (status, reason)
 
@@ -181,7 +181,7 @@ def test_an_around_hook_does_not_repeat_a_task_that_runs_at_most_once(memory: Ro
     assert job.refresh().status == "failed"
 
 
-def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:
+def test_ctrl_c_in_a_hook_reaches_the_caller_and_uses_no_attempt(memory: Rota) -> None:
     @memory.on_start
     def start(job: CurrentJob) -> None:
         raise KeyboardInterrupt
@@ -193,7 +193,7 @@ def test_ctrl_c_in_a_hook_is_meant_for_the_caller(memory: Rota) -> None:
 
 
 def test_an_around_hook_that_hangs_counts_against_the_tasks_timeout(memory: Rota) -> None:
-    told: list[str] = []
+    calls: list[str] = []
 
     @memory.around
     async def hangs(job: CurrentJob) -> AsyncIterator[None]:
@@ -201,17 +201,17 @@ def test_an_around_hook_that_hangs_counts_against_the_tasks_timeout(memory: Rota
             await asyncio.sleep(60)
             yield
         finally:
-            told.append("left")
+            calls.append("left")
 
     @memory.task(timeout=0.1, max_attempts=1)
     async def t() -> None:
-        told.append("body")
+        calls.append("function")
 
     assert work(memory, t) == "failed: timed out after 0.1 s"
-    assert told == ["left"]
+    assert calls == ["left"]
 
 
-def test_an_around_hook_that_hangs_at_its_end_is_interrupted_and_the_work_is_done(
+def test_a_job_succeeds_although_its_around_hook_hangs_on_exit_and_is_interrupted(
     memory: Rota, caplog: pytest.LogCaptureFixture
 ) -> None:
     @memory.around

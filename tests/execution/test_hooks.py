@@ -1,4 +1,4 @@
-"""Hooks where bodies run: what they see, in which order, and that nothing they do concerns a job."""
+"""Hooks that run with the task function: what they see, and in which order they run."""
 
 from __future__ import annotations
 
@@ -13,58 +13,63 @@ import pytest
 import rota
 from execution import hooked, hooked_around
 from rota import ConfigError, CurrentJob, Rota, current_job
-from support.hook_helpers import around_hooks, said, sync_and_async_tasks, work
+from support.hook_helpers import around_hooks, marker, sync_and_async_tasks, work
 
 
 def test_around_hooks_nest_in_the_order_of_their_registration(here: Rota) -> None:
-    told: list[str] = []
+    calls: list[str] = []
 
     @here.on_start
     def start(job: CurrentJob) -> None:
-        told.append(f"start of {job.task}")
+        calls.append(f"start of {job.task}")
 
-    for each in (*around_hooks("a", told), *around_hooks("b", told)):
+    for each in (*around_hooks("a", calls), *around_hooks("b", calls)):
         here.around(each)
     inside = ["a in", "a in", "b in", "b in"]
-    for task in sync_and_async_tasks(here, lambda: told.append("body")):
-        told.clear()
+    for task in sync_and_async_tasks(here, lambda: calls.append("function")):
+        calls.clear()
         assert work(here, task) == "succeeded"
-        assert told == [*inside, f"start of {task.name}", "body", *(each.replace("in", "out") for each in reversed(inside))]
+        assert calls == [
+            *inside,
+            f"start of {task.name}",
+            "function",
+            *(each.replace("in", "out") for each in reversed(inside)),
+        ]
 
 
 def test_a_task_function_sees_the_context_variables_that_hooks_set_and_the_next_one_does_not(here: Rota) -> None:
     seen: list[str] = []
 
-    def body() -> None:
-        seen.append(said.get())
-        said.set("a body's")
+    def function() -> None:
+        seen.append(marker.get())
+        marker.set("set by a task")
 
-    for task in sync_and_async_tasks(here, body):
+    for task in sync_and_async_tasks(here, function):
         for each in around_hooks(task.name, []):
             task.around(each)
 
         @task.on_start
         async def awaited(job: CurrentJob) -> None:
             await asyncio.sleep(0)
-            said.set(f"{said.get()} awaited")
+            marker.set(f"{marker.get()} awaited")
 
         @task.on_start
         def start(job: CurrentJob) -> None:
-            said.set(f"{said.get()} started")
+            marker.set(f"{marker.get()} started")
 
         for _ in range(2):
             assert work(here, task) == "succeeded"
             assert seen.pop() == f"nothing {task.name} {task.name} awaited started"
-    assert said.get() == "nothing"
+    assert marker.get() == "nothing"
 
 
 def test_a_hook_receives_its_job(app: Rota) -> None:
-    told: list[object] = []
+    calls: list[object] = []
 
     @app.on_start
     def start(job: CurrentJob) -> None:
-        told.extend([job.id, job.task, job.queue, job.key, job.attempt, job.max_attempts, job.arguments])
-        told.append(current_job().id)
+        calls.extend([job.id, job.task, job.queue, job.key, job.attempt, job.max_attempts, job.arguments])
+        calls.append(current_job().id)
         job.progress(1, 2)
 
     @app.task(name="t", queue="q")
@@ -72,62 +77,62 @@ def test_a_hook_receives_its_job(app: Rota) -> None:
 
     job = t.using(key="k", max_attempts=3).enqueue(1, 2, word="x")
     app.run_one()
-    assert told == [job.id, "t", "q", "k", 1, 3, {"*": [1, 2], "word": "x"}, job.id]
+    assert calls == [job.id, "t", "q", "k", 1, 3, {"*": [1, 2], "word": "x"}, job.id]
     assert job.progress is not None
 
 
 def test_a_hook_of_a_task_is_not_called_for_others(memory: Rota) -> None:
-    told: list[str] = []
+    calls: list[str] = []
     one, other = sync_and_async_tasks(memory, lambda: None)
-    one.on_start(lambda job: told.append(f"start {job.task}"))
-    one.on_success(lambda job, result: told.append(f"success {job.task}"))
+    one.on_start(lambda job: calls.append(f"start {job.task}"))
+    one.on_success(lambda job, result: calls.append(f"success {job.task}"))
     work(memory, one)
     work(memory, other)
-    assert told == ["start plain", "success plain"]
+    assert calls == ["start plain", "success plain"]
 
 
 def test_hooks_are_not_called_for_a_task_function_that_cannot_begin(memory: Rota) -> None:
-    told: list[str] = []
-    memory.on_start(lambda job: told.append("start"))
+    calls: list[str] = []
+    memory.on_start(lambda job: calls.append("start"))
     memory.task(name="t", max_attempts=1)(lambda number: None)
     memory.send("t", other=1)
     memory.drain()
-    assert told == []
+    assert calls == []
 
 
 def test_around_sees_the_tasks_exception(here: Rota) -> None:
-    heard: list[BaseException] = []
+    errors: list[BaseException] = []
 
     def plain(job: CurrentJob) -> Iterator[None]:
         try:
             yield
         except BaseException as error:
-            heard.append(error)
+            errors.append(error)
             raise
 
     async def coroutine(job: CurrentJob) -> AsyncIterator[None]:
         try:
             yield
         except BaseException as error:
-            heard.append(error)
+            errors.append(error)
             raise
 
     here.around(plain)
     here.around(coroutine)
     for error in (ValueError("bad"), SystemExit("left"), StopIteration("on"), StopAsyncIteration("on"), GeneratorExit("x")):
 
-        def body(error: BaseException = error) -> None:
+        def function(error: BaseException = error) -> None:
             raise error
 
-        for number, task in enumerate(sync_and_async_tasks(here, body, max_attempts=1)):
-            heard.clear()
+        for number, task in enumerate(sync_and_async_tasks(here, function, max_attempts=1)):
+            errors.clear()
             assert work(here, task).startswith("failed: ")
             if number == 0 or not isinstance(error, StopIteration):  # of which Python makes another error in a coroutine
-                assert heard == [error, error]
+                assert errors == [error, error]
             del here.tasks[task.name]
 
 
-def test_a_hook_is_no_part_of_a_failures_trace(memory: Rota) -> None:
+def test_a_failures_traceback_has_no_frames_of_the_hook_machinery(memory: Rota) -> None:
     for each in around_hooks("a", []):
         memory.around(each)
 
@@ -143,15 +148,15 @@ def test_a_hook_is_no_part_of_a_failures_trace(memory: Rota) -> None:
         assert attempt.failure.trace.endswith("ValueError: bad")
 
 
-def test_around_sees_a_task_function_fail_that_returns_what_nobody_awaited(here: Rota) -> None:
-    heard: list[str] = []
+def test_around_sees_the_type_error_of_a_sync_task_that_returns_an_awaitable(here: Rota) -> None:
+    errors: list[str] = []
 
     @here.around
     def listen(job: CurrentJob) -> Iterator[None]:
         try:
             yield
         except TypeError as error:
-            heard.append(str(error))
+            errors.append(str(error))
             raise
 
     class Later:
@@ -160,26 +165,26 @@ def test_around_sees_a_task_function_fail_that_returns_what_nobody_awaited(here:
 
     task = here.task(name="t", max_attempts=1)(lambda: Later())
     assert work(here, task).startswith("failed: t is synchronous")
-    assert len(heard) == 1
+    assert len(errors) == 1
 
 
 def test_coroutine_hooks_of_plain_task_functions_run_inside_a_running_loop_too(memory: Rota) -> None:
-    told: list[str] = []
-    for each in around_hooks("a", told):
+    calls: list[str] = []
+    for each in around_hooks("a", calls):
         memory.around(each)
 
     @memory.on_success
     async def success(job: CurrentJob, result: object) -> None:
         await asyncio.sleep(0)
-        told.append("success")
+        calls.append("success")
 
-    plain, coroutine = sync_and_async_tasks(memory, lambda: told.append(said.get()))
+    plain, coroutine = sync_and_async_tasks(memory, lambda: calls.append(marker.get()))
 
     async def main() -> None:
         assert (work(memory, plain), work(memory, coroutine)) == ("succeeded", "succeeded")
 
     asyncio.run(main())
-    assert told == ["a in", "a in", "nothing a a", "a out", "a out", "success"] * 2
+    assert calls == ["a in", "a in", "nothing a a", "a out", "a out", "success"] * 2
 
 
 @pytest.mark.slow

@@ -36,7 +36,7 @@ def _libraries(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) 
         monkeypatch.setitem(sys.modules, name, ModuleType(name) if request.param == "empty" else None)
 
 
-def test_jobs_run() -> None:
+def test_jobs_run_despite_an_unusable_library() -> None:
     with Rota("memory://") as app:
 
         @app.task(name="timed", timeout=600, retry=False)

@@ -1,4 +1,4 @@
-"""Working jobs right here: `run_one` and `drain`, from plain code and from coroutines."""
+"""Running jobs in the caller with `run_one` and `drain`, from sync code and from coroutines."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_nothing_is_run_when_nothing_is_due(app: Rota) -> None:
     assert app.drain() == []
 
 
-def test_only_the_queues_asked_for_are_worked(app: Rota) -> None:
+def test_only_the_requested_queues_are_served(app: Rota) -> None:
     for queue in ("mail", "goods", "default"):
         app.named("t").using(queue=queue).enqueue()
     assert [event.queue for event in app.drain(["goods", "mail"])] == ["mail", "goods"]
@@ -53,7 +53,7 @@ def test_only_the_queues_asked_for_are_worked(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("work", [Rota.run_one, Rota.drain])
-def test_queues_are_a_list_of_names(app: Rota, work: Any) -> None:
+def test_queues_must_be_a_list_of_names(app: Rota, work: Any) -> None:
     app.named("t").using(queue="m").enqueue()
     with pytest.raises(ConfigError, match=r"^queues='mail': pass a list of names, for example \['mail'\]$"):
         work(app, "mail")
@@ -91,7 +91,7 @@ def test_jobs_also_run_inside_a_running_loop(app: Rota) -> None:
 
 @pytest.mark.all_stores
 @pytest.mark.slow
-def test_task_functions_that_use_the_app_themselves_do_not_lock_up(app: Rota) -> None:
+def test_task_functions_that_use_the_app_do_not_deadlock(app: Rota) -> None:
     """More drains at once than the app has threads, each of whose bodies needs one in turn."""
 
     @app.task(name="inner")
@@ -146,7 +146,7 @@ def test_a_job_of_an_unknown_task_fails_with_the_documented_reason(app: Rota) ->
     assert (job.refresh().status, job.reason) == (State.SCHEDULED, "no performer is named missing")
 
 
-def test_a_job_whose_arguments_no_longer_fit_fails_readably(app: Rota) -> None:
+def test_a_job_whose_arguments_no_longer_fit_fails_with_a_clear_reason(app: Rota) -> None:
     job = app.named("add").using(max_attempts=1).enqueue("one", 2)
     app.task(name="add")(lambda a, b, c: None)
     broken = app.named("add").using(max_attempts=1).enqueue(1)
@@ -178,7 +178,7 @@ def test_jobs_of_lost_workers_are_rescued(clocked: Rota, clock: Clock, caplog: p
 
 
 @pytest.mark.all_stores
-def test_the_claim_holds_for_five_minutes(clocked: Rota) -> None:
+def test_the_lease_of_an_inline_run_is_five_minutes(clocked: Rota) -> None:
     leases = []
     clocked.task(name="t")(lambda: leases.extend(clocked.workers()))
     clocked.send("t")
@@ -186,8 +186,8 @@ def test_the_claim_holds_for_five_minutes(clocked: Rota) -> None:
     assert [worker.lease for worker in leases] == [LEASE] == [300 * SECOND]
 
 
-@pytest.mark.parametrize("body", ["plain", "coroutine"])
-def test_ctrl_c_stops_a_drain_and_costs_the_job_no_attempt(app: Rota, body: str) -> None:
+@pytest.mark.parametrize("kind", ["plain", "coroutine"])
+def test_ctrl_c_stops_a_drain_and_costs_the_job_no_attempt(app: Rota, kind: str) -> None:
     def plain() -> None:
         raise KeyboardInterrupt
 
@@ -195,7 +195,7 @@ def test_ctrl_c_stops_a_drain_and_costs_the_job_no_attempt(app: Rota, body: str)
         os.kill(os.getpid(), 2)
         await asyncio.sleep(60)
 
-    app.task(name="t")(plain if body == "plain" else coroutine)
+    app.task(name="t")(plain if kind == "plain" else coroutine)
     job = app.send("t")
     with pytest.raises(KeyboardInterrupt):
         app.drain()
@@ -229,7 +229,7 @@ def test_a_coroutine_function_wrapped_in_a_sync_function_fails_with_advice(app: 
     assert (job.refresh().status, job.reason) == (State.FAILED, NOT_AWAITED.format(task="t"))
 
 
-def test_an_awaitable_of_any_kind_is_no_result_of_a_plain_function(app: Rota) -> None:
+def test_a_plain_function_that_returns_any_awaitable_fails(app: Rota) -> None:
     class Later:
         def __await__(self) -> Iterator[None]:
             yield
@@ -268,18 +268,18 @@ def test_a_coroutine_is_ended_at_its_timeout(app: Rota) -> None:
     assert str(app.run_one()) == "failed slow on attempt 1: timed out after 0.05 s"
 
 
-def test_a_task_function_sees_a_context_of_its_own(app: Rota) -> None:
+def test_each_task_function_runs_in_its_own_context(app: Rota) -> None:
     seen: ContextVar[str] = ContextVar("seen", default="nothing")
-    heard = []
+    values = []
 
-    def body() -> None:
-        heard.append(seen.get())
+    def function() -> None:
+        values.append(seen.get())
         seen.set("something")
 
-    app.task(name="t")(body)
+    app.task(name="t")(function)
     app.named("t").enqueue_many([(), ()])
     app.drain()
-    assert heard == ["nothing"] * 2
+    assert values == ["nothing"] * 2
     with pytest.raises(LookupError, match="no job is running here"):
         current_job()
 
@@ -291,9 +291,9 @@ def test_outcomes_are_logged_with_their_fields(app: Rota, caplog: pytest.LogCapt
     app.send("worse")
     with caplog.at_level(logging.INFO, "rota"):
         events = app.drain()
-    told = [record for record in caplog.records if hasattr(record, "rota")]
-    assert [record.rota for record in told] == events
-    assert [(record.levelname, record.message) for record in told] == [
+    records = [record for record in caplog.records if hasattr(record, "rota")]
+    assert [record.rota for record in records] == events
+    assert [(record.levelname, record.message) for record in records] == [
         ("INFO", "ran good"),
         ("ERROR", "failed bad on attempt 1: no performer is named bad"),
         ("WARNING", "failed worse on attempt 1: no performer is named worse"),

@@ -1,4 +1,4 @@
-"""Working jobs right here at chosen moments, and by the app's clock."""
+"""Running jobs in the caller at a given time, and by the app's clock."""
 
 from __future__ import annotations
 
@@ -51,16 +51,16 @@ def test_leases_follow_the_apps_clock_whatever_now_is(clocked: Rota, clock: Cloc
 
 
 @pytest.mark.parametrize("days", [-1, 1])
-def test_the_claims_own_lease_goes_by_the_stores_clock_too(app: Rota, days: int) -> None:
+def test_the_lease_of_an_inline_run_follows_the_stores_clock(app: Rota, days: int) -> None:
     """Or it would be lost to the first worker that looks, or hold the job for a day if this process were killed."""
     left = []
     rescued = []
 
-    def body() -> None:
+    def function() -> None:
         left.extend(worker.lease_until - app.store.health().now for worker in app.workers())
         rescued.extend(app.store.rescue(10).lost)
 
-    app.task(name="t")(body)
+    app.task(name="t")(function)
     moment = datetime.now(UTC) + timedelta(days=days)
     app.named("t").using(run_at=moment).enqueue_many([(), ()])
     assert [str(event) for event in app.drain(now=moment)] == ["ran t"] * 2
@@ -80,7 +80,7 @@ def test_a_drain_follows_an_advancing_clock(store_url: str) -> None:
         assert [str(event) for event in app.drain()] == ["ran count"] * 3
 
 
-def test_a_time_has_a_zone(app: Rota, clock: Clock) -> None:
+def test_a_now_without_a_time_zone_is_refused(app: Rota, clock: Clock) -> None:
     for work in (app.run_one, app.drain):
         with pytest.raises(ConfigError, match=r"^now=.* has no time zone"):
             work(now=clock.now.replace(tzinfo=None))

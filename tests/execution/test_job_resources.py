@@ -70,7 +70,7 @@ both = pytest.mark.parametrize("is_async", [False, True], ids=["sync", "async"])
 
 
 @both
-def test_it_opens_once_in_each_job_that_asks(here, is_async):
+def test_a_per_job_resource_opens_once_in_each_job_that_uses_it(here, is_async):
     events = []
     task = using(here, tracked(here, events, is_async=is_async), is_async=is_async)
     assert work(here, here.task(name="other")(lambda: None)) == "succeeded"
@@ -82,7 +82,7 @@ def test_it_opens_once_in_each_job_that_asks(here, is_async):
 @both
 @pytest.mark.parametrize("with_hooks", [False, True])
 @pytest.mark.parametrize(("fails", "reason"), [("open", "db is down"), ("close", "db cannot commit")])
-def test_its_error_is_the_attempts_and_stops_the_followers(memory, is_async, with_hooks, fails, reason):
+def test_an_error_of_the_resource_fails_the_attempt_and_cancels_the_followers(memory, is_async, with_hooks, fails, reason):
     seen = []
     if with_hooks:
 
@@ -103,14 +103,14 @@ def test_its_error_is_the_attempts_and_stops_the_followers(memory, is_async, wit
 
 @both
 @pytest.mark.parametrize("error", [ValueError("no"), Snooze(60), StopIteration()], ids=lambda error: type(error).__name__)
-def test_it_sees_the_tasks_exception(memory, is_async, error):
+def test_a_per_job_resource_sees_the_tasks_exception(memory, is_async, error):
     events = []
     work(memory, using(memory, tracked(memory, events, is_async=is_async), raises(error), is_async=is_async))
     expected = "RuntimeError" if is_async and isinstance(error, StopIteration) else type(error).__name__
     assert events == ["open db", f"roll back db: {expected}"]
 
 
-def test_it_cannot_swallow_an_error_but_can_replace_it(memory):
+def test_a_per_job_resource_can_replace_an_error_but_not_swallow_it(memory):
     @memory.resource(per="job")
     def db():
         try:
@@ -132,7 +132,7 @@ def test_resources_close_in_reverse_and_a_failed_commit_rolls_back_the_rest(memo
     assert events == ["open first", "open second", "roll back first: OSError"]
 
 
-def test_concurrent_coroutines_of_a_job_share_one_and_other_jobs_have_their_own(memory):
+def test_concurrent_coroutines_of_a_job_share_a_resource_and_other_jobs_have_their_own(memory):
     events, values, barrier = [], [], asyncio.Barrier(2)
     db = tracked(memory, events, is_async=True)
 
@@ -148,13 +148,13 @@ def test_concurrent_coroutines_of_a_job_share_one_and_other_jobs_have_their_own(
     assert events == ["open db"] * 2 + ["commit db"] * 2
 
 
-def test_a_coroutine_can_await_a_sync_one(memory):
+def test_a_coroutine_can_await_a_sync_resource(memory):
     events = []
     assert work(memory, using(memory, tracked(memory, events), is_async=True)) == "succeeded"
     assert events == ["open db", "commit db"]
 
 
-def test_one_that_cannot_close_in_another_asyncio_task_names_the_way_out(memory):
+def test_a_resource_that_cannot_close_in_another_asyncio_task_names_the_remedy(memory):
     variable = ContextVar("variable")
 
     @memory.resource(per="job")
@@ -203,7 +203,7 @@ def test_a_thread_that_returns_after_its_timeout_commits_nothing(memory, start_t
     assert events == ["open db", f"roll back db: {LeaseLost.__name__}"]
 
 
-def test_a_batch_has_one_for_its_call(memory):
+def test_a_batch_call_has_one_resource_for_all_its_items(memory):
     events = []
     db = tracked(memory, events)
 
@@ -217,13 +217,13 @@ def test_a_batch_has_one_for_its_call(memory):
 
 
 @pytest.mark.slow
-def test_an_isolated_task_closes_it_in_its_own_process():
+def test_an_isolated_task_closes_the_resource_in_its_own_process():
     with job_resource_tasks.app as app:
         assert work(app, job_resource_tasks.write) == "failed: the commit failed"
 
 
 @both
-def test_an_override_replaces_it(memory, is_async):
+def test_an_override_replaces_a_per_job_resource(memory, is_async):
     events = []
     db = tracked(memory, events, is_async=is_async)
     with db.override("the test's"):
@@ -231,7 +231,7 @@ def test_an_override_replaces_it(memory, is_async):
     assert events == []
 
 
-def test_an_eager_job_has_its_own_inside_another_jobs_step():
+def test_an_eager_job_inside_another_jobs_step_has_its_own_resource():
     app, events = Rota(eager=True), []
     db = tracked(app, events)
     inner = using(app, db, is_async=False)
@@ -239,7 +239,7 @@ def test_an_eager_job_has_its_own_inside_another_jobs_step():
     assert events == ["open db"] * 2 + ["commit db"] * 2
 
 
-def test_one_that_a_hook_opens_outlasts_that_hook(memory):
+def test_a_resource_that_a_hook_opens_outlasts_that_hook(memory):
     events = []
     db, own = tracked(memory, events), tracked(memory, events, "own")
 
@@ -254,7 +254,7 @@ def test_one_that_a_hook_opens_outlasts_that_hook(memory):
 
 
 @both
-def test_a_hook_after_the_job_has_its_own(memory, is_async):
+def test_a_hook_after_the_job_has_its_own_resource(memory, is_async):
     events = []
     db = tracked(memory, events, is_async=is_async)
 
@@ -266,14 +266,14 @@ def test_a_hook_after_the_job_has_its_own(memory, is_async):
     assert events == ["open db", "roll back db: ValueError", "open db", "commit db"]
 
 
-def test_a_blueprint_can_declare_one(memory):
+def test_a_blueprint_can_declare_a_per_job_resource(memory):
     blueprint, events = Blueprint(), []
     task = using(blueprint, tracked(blueprint, events), is_async=False)
     memory.include(blueprint)
     assert (work(memory, task), events) == ("succeeded", ["open db", "commit db"])
 
 
-def test_mistakes_are_named(memory):
+def test_misuse_of_a_per_job_resource_gets_a_clear_error(memory):
     db, scopes = tracked(memory, [], is_async=True), []
     plain, awaited = sync_and_async_tasks(memory, db.get, max_attempts=1)
     assert "is async: make the task, step or hook an async function, and write `await" in work(memory, plain)

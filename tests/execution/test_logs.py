@@ -1,4 +1,4 @@
-"""Log records that are made in bodies carry the fields of their job."""
+"""Log records that are made in task functions carry the fields of their job."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from support.patience import PATIENCE
 from support.workers import working
 
 
-class Kept(logging.Handler):
+class RecordingHandler(logging.Handler):
     """Keeps each record."""
 
     def __init__(self) -> None:
@@ -34,8 +34,8 @@ class Kept(logging.Handler):
 
 
 @pytest.fixture
-def kept() -> Iterator[Kept]:
-    handler = Kept()
+def kept() -> Iterator[RecordingHandler]:
+    handler = RecordingHandler()
     handler.addFilter(JobFields())
     log = logging.getLogger("shop")
     log.addHandler(handler)
@@ -45,7 +45,9 @@ def kept() -> Iterator[Kept]:
 
 
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
-def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(app: Rota, kept: Kept, kind: str) -> None:
+def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(
+    app: Rota, kept: RecordingHandler, kind: str
+) -> None:
     @app.task(name="plain", queue="mail", retry="0s")
     def plain() -> None:
         logging.getLogger("shop.stock").info("packing")
@@ -65,7 +67,9 @@ def test_records_of_any_logger_made_in_a_task_function_have_its_jobs_fields(app:
     assert kept.fields() == [nothing, *((job.id, kind, "mail", attempt, worker.id) for attempt in (1, 2)), nothing]
 
 
-def test_records_of_an_isolated_task_function_are_logged_by_its_worker(kept: Kept, capfd: pytest.CaptureFixture[str]) -> None:
+def test_records_of_an_isolated_task_function_are_logged_by_its_worker(
+    kept: RecordingHandler, capfd: pytest.CaptureFixture[str]
+) -> None:
     with isolated.app as app:
         job = isolated.logs.enqueue()
         assert str(app.run_one()) == "ran support.isolated_tasks.logs"
@@ -81,7 +85,7 @@ def test_records_of_an_isolated_task_function_are_logged_by_its_worker(kept: Kep
     assert capfd.readouterr().err == "a fork says so itself\n"
 
 
-def test_a_records_own_fields_are_not_overwritten(app: Rota, kept: Kept) -> None:
+def test_a_records_own_fields_are_not_overwritten(app: Rota, kept: RecordingHandler) -> None:
     @app.task(name="pack")
     def pack() -> None:
         logging.getLogger("shop").info("packing", extra={"queue": "at the till"})
@@ -112,15 +116,15 @@ def test_the_line_of_an_outcome_has_the_fields_of_its_attempt(app: Rota) -> None
 
 
 def test_events_of_structlog_get_the_fields(app: Rota) -> None:
-    told = []
+    entries = []
 
     @app.task(name="pack")
     def pack() -> None:
-        told.append(add_job_fields(None, "info", {"event": "packing", "queue": "at the till"}))
+        entries.append(add_job_fields(None, "info", {"event": "packing", "queue": "at the till"}))
 
     job = pack.enqueue()
     app.drain()
-    [event] = told
+    [event] = entries
     assert event.pop("worker")
     assert event == {"event": "packing", "job_id": job.id, "task": "pack", "queue": "at the till", "attempt": 1}
     assert add_job_fields(None, "info", {"event": "outside"}) == {"event": "outside"}
@@ -131,7 +135,7 @@ def test_json_log_lines_have_the_job_fields(app: Rota) -> None:
 
     @app.task(name="pack", queue="mail")
     def pack() -> None:
-        record = logging.LogRecord("shop", logging.INFO, __file__, 1, "packing", (), None)
+        record = logging.LogRecord("shop", logging.INFO, __file__, lineno=1, msg="packing", args=(), exc_info=None)
         lines.append((json.loads(json_line(record)), current_job().worker))
 
     job = pack.enqueue()

@@ -96,7 +96,7 @@ def eagerly(app, enqueue):
 @pytest.mark.parametrize("run", [on_worker, on_server, by_drain, by_adrain, eagerly])
 @pytest.mark.parametrize("asks", ["get", "aget", "get on the loop", "get in a thread"])
 @pytest.mark.slow(unless="^get-.*(server|adrain)|on_worker")
-def test_a_job_opens_it_once_and_it_closes_in_order(memory, run, asks):
+def test_a_job_opens_the_resource_of_another_queue_once_and_it_closes_in_order(memory, run, asks):
     events, seen = [], []
     noting(memory, events, "pool")
     device = noting(memory, events, "device", queues=[], is_async=asks != "get on the loop")
@@ -117,7 +117,7 @@ def test_a_job_opens_it_once_and_it_closes_in_order(memory, run, asks):
     assert events[4:] == ["close cache", "close model", "close device", "close pool"]
 
 
-def test_a_resource_of_all_workers_opens_the_earlier_one_that_it_uses(memory):
+def test_a_resource_of_all_workers_opens_the_queue_resource_that_it_uses(memory):
     events = []
     noting(memory, events, "pool")
     noting(memory, events, "index", needs=noting(memory, events, "model", queues=["gpu"]))
@@ -125,7 +125,7 @@ def test_a_resource_of_all_workers_opens_the_earlier_one_that_it_uses(memory):
     assert events == ["open pool", "open model", "open index", "close index", "close model", "close pool"]
 
 
-def test_other_async_jobs_run_while_it_opens_and_a_cancelled_one_does_not_abort_it(memory, start_timeout):
+def test_other_async_jobs_run_while_a_resource_opens_and_a_cancelled_job_does_not_abort_it(memory, start_timeout):
     loading, loaded, opened = threading.Event(), threading.Event(), []
 
     @memory.resource(queues=["gpu"])
@@ -149,7 +149,7 @@ def test_other_async_jobs_run_while_it_opens_and_a_cancelled_one_does_not_abort_
         assert (job.wait(PATIENCE).result(), opened) == ("model", [1])
 
 
-def test_embedded_workers_share_it(memory):
+def test_embedded_workers_share_a_queue_resource(memory):
     events = []
     model = noting(memory, events, "model", queues=["gpu"])
     task = memory.task(name="t")(lambda: model.get() and None)
@@ -161,7 +161,7 @@ def test_embedded_workers_share_it(memory):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_an_error_fails_the_attempt_and_the_next_tries_again(memory, is_async):
+def test_an_error_while_opening_fails_the_attempt_and_the_next_attempt_tries_again(memory, is_async):
     errors, failures = [OSError("no such device")], []
 
     def model():
@@ -181,7 +181,7 @@ def test_an_error_fails_the_attempt_and_the_next_tries_again(memory, is_async):
     assert [message.partition("failed to start: ")[2] for message in failures] == ["OSError: no such device"]
 
 
-def test_an_error_stops_a_worker_of_its_queue_from_starting(memory):
+def test_an_error_while_opening_keeps_a_worker_of_that_queue_from_starting(memory):
     memory.resource(queues=["gpu"])(lambda: closing(1 / 0))
     with pytest.raises(ResourceError, match="ZeroDivisionError"), memory.beside(queues=["gpu"]):
         pass
@@ -210,7 +210,7 @@ def test_a_hook_cannot_wait_for_itself(memory):
         memory.drain()
 
 
-def test_it_does_not_open_where_no_job_runs(memory):
+def test_a_queue_resource_does_not_open_where_no_job_runs(memory):
     with pytest.raises(ResourceError, match="is not open"):
         noting(memory, [], "model", queues=["gpu"]).get()
 

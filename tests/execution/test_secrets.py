@@ -115,7 +115,7 @@ def test_a_worker_masks_the_note_and_the_log_of_a_running_job(app):
     assert ["asking with [redacted]" in each for each in seen] == [True, True]
 
 
-def test_hooks_the_policy_and_log_handlers_know_the_exception(app, caplog):
+def test_hooks_and_log_handlers_get_a_masked_exception_and_the_retry_policy_the_original(app, caplog):
     whole = []
 
     @app.task(max_attempts=2, retry=lambda _attempt, error: whole.append(str(error)))
@@ -151,7 +151,7 @@ def test_a_replay_raises_a_saved_error_whole_and_masks_it_under_other_arguments(
 
     job = call.enqueue(KEY)
     app.drain()
-    assert app.store.set_arguments(job.id, job.row.args, job.row.args.replace(KEY, OTHER), None, None)
+    assert app.store.set_arguments(job.id, job.row.args, job.row.args.replace(KEY, OTHER), key=None, fair=None)
     job.retry()
     app.drain()
     assert caught == [f"401 for {KEY}"] * 2

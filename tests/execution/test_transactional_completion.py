@@ -1,4 +1,4 @@
-"""Jobs that run in the caller and are finished in transactions of their bodies."""
+"""Jobs that run in the caller and finish in their own transactions."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_drain_reports_a_job_that_its_task_function_finished(app: Rota, store_ur
 
 
 @pytest.mark.slow(unless="sqlite")
-def test_a_rollback_and_an_error_are_a_failed_attempt(app: Rota, store_url: str) -> None:
+def test_an_error_that_rolls_the_transaction_back_fails_the_attempt(app: Rota, store_url: str) -> None:
     @app.task(name="pay", retry=0, max_attempts=2)
     def pay() -> None:
         with transaction(store_url) as own:
@@ -71,11 +71,11 @@ def test_an_error_after_the_commit_is_reported(app: Rota, store_url: str, caplog
 
 @pytest.mark.slow(unless="sqlite")
 def test_hooks_see_the_success(app: Rota, store_url: str) -> None:
-    heard: list[object] = []
+    successes: list[object] = []
 
     @app.on_success
-    def hear(job: CurrentJob, result: object) -> None:
-        heard.append((job.id, result))
+    def record_success(job: CurrentJob, result: object) -> None:
+        successes.append((job.id, result))
         with (
             transaction(store_url) as own,
             pytest.raises(LeaseLost, match="has ended: call finish_within from the task function"),
@@ -90,10 +90,10 @@ def test_hooks_see_the_success(app: Rota, store_url: str) -> None:
 
     job = pay.enqueue()
     app.drain()
-    assert heard == [(job.id, 7)]
+    assert successes == [(job.id, 7)]
 
 
-def test_a_transaction_of_the_callers_own_may_be_committed_after_the_run(postgres_url: str) -> None:
+def test_the_callers_own_transaction_may_be_committed_after_the_run(postgres_url: str) -> None:
     with Rota(postgres_url) as app:
         own: Connection = connect(postgres_url)
 

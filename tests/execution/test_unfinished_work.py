@@ -86,11 +86,11 @@ def test_a_swallowed_exception_rolls_the_transaction_back(app):
     assert (states(job), app.bills()) == (["failed"], [])
 
 
-@pytest.mark.parametrize(("writes", "said"), [(True, "its transaction was rolled back"), (False, "nothing was rolled back")])
-def test_a_declared_result_that_cannot_be_stored_fails_the_job_for_good(app, writes, said):
+@pytest.mark.parametrize(("writes", "message"), [(True, "its transaction was rolled back"), (False, "nothing was rolled back")])
+def test_a_declared_result_that_cannot_be_stored_fails_the_job_for_good(app, writes, message):
     job = app.task(name="mean", keep_result=True)(lambda: (writes and app.bill(1), math.nan)[1]).enqueue()
     app.drain()
-    assert (states(job), app.bills(), said in job.refresh().reason) == (["failed"], [], True)
+    assert (states(job), app.bills(), message in job.refresh().reason) == (["failed"], [], True)
 
 
 def test_an_item_whose_result_cannot_be_stored_fails_alone(app):

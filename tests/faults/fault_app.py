@@ -1,4 +1,4 @@
-"""The tasks of the fault tests. Each body writes its start and its end down by itself."""
+"""The tasks of the fault tests. Each task function logs its own start and end."""
 
 from __future__ import annotations
 

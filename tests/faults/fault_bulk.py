@@ -1,4 +1,4 @@
-"""Enqueue so many jobs at once, and stop half-way: a file says so, and nobody lets it go on."""
+"""Enqueues many jobs in one call, creates a marker file half-way, and hangs there."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Enqueue single jobs for so many seconds or until SIGTERM, a dozen at least, and say which.
+"""Enqueues single jobs, at least a dozen, for the given seconds or until SIGTERM, and prints their ids.
 
 It may be told the task's name."""
 

@@ -1,4 +1,4 @@
-"""Use the app, fork, and enqueue by both ways in parent and child."""
+"""Uses the app, forks, and calls `enqueue` and `aenqueue` in both parent and child."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A worker of `fault_limited` that stops itself, once, in the middle of a claim: it holds the room's lock then."""
+"""A worker of `fault_limited` that freezes itself once in the middle of a claim, while it holds the partition's lock."""
 
 from __future__ import annotations
 
@@ -19,12 +19,12 @@ send = Transaction.send
 
 
 def freezing(exchange: Transaction, calls: Sequence[Call]) -> list[list[Row]]:
-    answers = send(exchange, calls)
+    results = send(exchange, calls)
     if any(name == "lock_partitions" for name, _ in calls):
         Transaction.send = send  # type: ignore[method-assign]
         os.kill(os.getpid(), signal.SIGSTOP)
         time.sleep(0.2)  # the signal may stop another thread first
-    return answers
+    return results
 
 
 if __name__ == "__main__":

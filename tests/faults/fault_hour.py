@@ -1,4 +1,4 @@
-"""Run another module beside this one with a clock that is wrong: `python -m fault_hour -3600 fault_limited …`."""
+"""Runs another module of this folder with a skewed clock: `python -m fault_hour -3600 fault_limited …`."""
 
 from __future__ import annotations
 

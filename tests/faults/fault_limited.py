@@ -19,7 +19,7 @@ NAP = float(os.environ.get("FAULT_NAP", "0.02"))
 """How many seconds a body takes."""
 app = Rota(os.environ["FAULT_URL"])
 
-ROOMS = {"pair": 2, "shared one": 3, "shared two": 3, "tenant": 1}
+CONCURRENCY = {"pair": 2, "shared one": 3, "shared two": 3, "tenant": 1}
 """How many bodies of a task (or of a key of `tenant`) may run at once; the two that share have the three together."""
 PER_SECOND = 8
 

@@ -1,4 +1,4 @@
-"""A worker whose app fires a schedule each second."""
+"""A worker whose app has a scheduled run every second."""
 
 from __future__ import annotations
 

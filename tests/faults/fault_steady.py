@@ -1,4 +1,4 @@
-"""Enqueue one job after the other until SIGTERM, and write down each that the store took; write `away` at each outage."""
+"""Enqueues jobs one by one until SIGTERM. Prints the id of each stored job, and `unavailable` at each outage."""
 
 from __future__ import annotations
 
@@ -12,16 +12,16 @@ from rota.errors import StoreUnavailable
 if __name__ == "__main__":
     signals: list[int] = []  # an event's lock might be held where the signal comes
     signal.signal(signal.SIGTERM, lambda number, _: signals.append(number))
-    away = False
+    in_outage = False
     with Rota(os.environ["FAULT_URL"]) as app:
         while not signals:
             time.sleep(0.002)
             try:
                 job = app.send("quick").id
             except StoreUnavailable:
-                if not away:
+                if not in_outage:
                     print("away", flush=True)
-                away = True
+                in_outage = True
                 continue
-            away = False
+            in_outage = False
             print(job, flush=True)

@@ -1,4 +1,4 @@
-"""A web server with a worker beside it in its process. It says its port; a GET answers what /enqueue or / is asked for."""
+"""A web server with an embedded worker. It prints its port, and serves GET /enqueue and GET /."""
 
 from __future__ import annotations
 
@@ -13,13 +13,13 @@ from rota.errors import StoreUnavailable
 class Page(BaseHTTPRequestHandler):
     def do_GET(self) -> None:
         try:
-            said = quick.enqueue().id if self.path == "/enqueue" else "here"
+            text = quick.enqueue().id if self.path == "/enqueue" else "here"
         except StoreUnavailable:
             self.send_error(503)
             return
         self.send_response(200)
         self.end_headers()
-        self.wfile.write(said.encode())
+        self.wfile.write(text.encode())
 
     def log_message(self, *_: object) -> None: ...
 

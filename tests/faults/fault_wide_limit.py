@@ -14,8 +14,8 @@ from support.execution_log import noted
 LEDGER = os.environ["FAULT_LEDGER"]
 app = Rota(os.environ["FAULT_URL"])
 
-PLACES = 400
-SHARED = Limit(PLACES, name="shared")
+PERMITS = 400
+SHARED = Limit(PERMITS, name="shared")
 
 
 @app.task(name="quick", retry=0, concurrency=SHARED, max_attempts=50)

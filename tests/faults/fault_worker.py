@@ -1,5 +1,7 @@
-"""Run a worker, perhaps without some of the system's signals or with a clock that is wrong; or a row of them, each ended by a
-SIGTERM at another moment."""
+"""Runs a worker, optionally without some signals or with a skewed clock.
+
+It can also run a series of workers, each ended by a SIGTERM at another moment.
+"""
 
 from __future__ import annotations
 
@@ -40,10 +42,10 @@ class Signalling:
                 number = next(self._calls)
             if number == self._at and not self._after:
                 os.kill(os.getpid(), signal.SIGTERM)
-            answer = operation(*args, **kwargs)
+            result = operation(*args, **kwargs)
             if number == self._at and self._after:
                 os.kill(os.getpid(), signal.SIGTERM)
-            return answer
+            return result
 
         return call
 

@@ -1,4 +1,4 @@
-"""Write to a table of one's own in the jobs' SQLite file, in transactions of so many seconds, one after the other."""
+"""Writes to its own table in the jobs' SQLite file, in consecutive transactions of the given seconds."""
 
 from __future__ import annotations
 

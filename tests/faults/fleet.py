@@ -1,4 +1,4 @@
-"""Real worker processes, to be killed, stopped and starved, and what is asked of their jobs and their ends."""
+"""Real worker processes that tests kill, freeze and starve, and checks of their jobs and exits."""
 
 from __future__ import annotations
 
@@ -92,8 +92,8 @@ class Fleet:
 
     def worker(self, *, before: Sequence[str] = (), **options: Any) -> Program:
         """A worker; `options` are those of `Worker` and of `fault_worker`. Its default lease outlasts `PATIENCE`."""
-        told = {"poll": 0.5, "concurrency": 4, "shutdown_timeout": 10.0} | options
-        return self.program("fault_worker", json.dumps(told), before=before)
+        settings = {"poll": 0.5, "concurrency": 4, "shutdown_timeout": 10.0} | options
+        return self.program("fault_worker", json.dumps(settings), before=before)
 
     def program(
         self, module: str, *arguments: str, before: Sequence[str] = (), packages: Sequence[Path] = (), url: str = ""
@@ -106,8 +106,8 @@ class Fleet:
 
     def command(self, *arguments: str, app: str = "fault_app:app") -> None:
         """Run a command of `rota` on the programs' app, to its end; it must not fail."""
-        told = self.program("rota", *arguments, "--app", app)
-        assert told.wait() == 0, told.log
+        settings = self.program("rota", *arguments, "--app", app)
+        assert settings.wait() == 0, settings.log
 
     def freeze(self, program: Program) -> None:
         """Stop a program where it holds nobody else up."""

@@ -1,4 +1,4 @@
-"""Machines whose clocks are wrong: on Postgres and Redis the server's clock decides what is due and whose lease ran out."""
+"""Machines with skewed clocks: on Postgres and Redis, the server's clock decides what is due and which lease has expired."""
 
 from __future__ import annotations
 

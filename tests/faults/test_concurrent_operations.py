@@ -1,4 +1,4 @@
-"""All that moves jobs moves them at once: none is lost, and nobody stands in another's way for ever."""
+"""Every operation that changes jobs runs concurrently: no job is lost, and nothing deadlocks."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ CHANGED, *OTHERS = QUEUES = [f"q{number}" for number in range(5)]
 """What is done by hand concerns the jobs of the first queue."""
 
 
-def test_due_jobs_inserts_purges_cancels_and_retries_in_bulk_go_together(
+def test_concurrent_promotions_inserts_purges_cancels_and_retries_do_not_deadlock(
     app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     """No lock is waited for in a circle: Postgres would end one of those who wait, after a second, and say so in its log."""
@@ -40,7 +40,7 @@ def test_due_jobs_inserts_purges_cancels_and_retries_in_bulk_go_together(
         for job in app.named("quick").using(queue=queue, delay=2).enqueue_many([()] * (MANY // len(QUEUES)))
     ]
     log = postgres_server.directory / "log"
-    said = log.stat().st_size
+    log_start = log.stat().st_size
     for _ in range(WORKERS):
         fleet.worker(queues=QUEUES, lease=30, level="WARNING")
     rounds(fleet.url, execution_log, [insert_and_fail, purge, cancel, retry])
@@ -51,9 +51,9 @@ def test_due_jobs_inserts_purges_cancels_and_retries_in_bulk_go_together(
     done = account(app, [job.id for job in jobs], execution_log)
     assert done.states == {State.SUCCEEDED: MANY}
     assert done.overlaps == []
-    assert "deadlock" not in log.read_text()[said:]
-    said_by_workers = [line for line in fleet.logs().splitlines() if "WARNING" in line or "ERROR" in line]
-    assert [line for line in said_by_workers if "no job is on queue" not in line] == []  # all of one may be cancelled at a time
+    assert "deadlock" not in log.read_text()[log_start:]
+    worker_warnings = [line for line in fleet.logs().splitlines() if "WARNING" in line or "ERROR" in line]
+    assert [line for line in worker_warnings if "no job is on queue" not in line] == []  # all of one may be cancelled at a time
 
 
 LIMITED = ("pair", "shared one", "shared two", "tenant")
@@ -61,12 +61,12 @@ LIMITED = ("pair", "shared one", "shared two", "tenant")
 
 @pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
 @pytest.mark.full
-def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
+def test_concurrent_limit_changes_edits_deletes_pauses_and_rescues_do_not_deadlock(
     app: Rota, fleet: Fleet, postgres_server: PostgresServer, execution_log: Path
 ) -> None:
     """Claims, completions, rescues and changes take and free permits at once, each for several jobs and partitions."""
     log = postgres_server.directory / "log"
-    said = log.stat().st_size
+    log_start = log.stat().st_size
     app.store.open()
     for queue in QUEUES:
         for task in LIMITED:
@@ -80,22 +80,22 @@ def test_limits_edits_deletes_pauses_and_lost_workers_go_together_too(
         rescue(own, victim)
         workers.append(fleet.program("fault_limited", options))
 
-    rounds(fleet.url, execution_log, [cancel, retry, edit, delete, resize, pause, reap, kill], number=3, of=len(kept))
+    rounds(fleet.url, execution_log, [cancel, retry, edit, delete, resize, pause, rescue_lost, kill], number=3, of=len(kept))
     app.resume(CHANGED)
     eventually(lambda: retry(app) or left(app, QUEUES) == 0, within=PATIENCE)  # a lost one may be cancelled late
 
     done = account(app, list(kept), execution_log)
     assert (done.states, done.overlaps) == ({State.SUCCEEDED: len(kept)}, [])
     assert {(partition.running, partition.held) for partition in app.store.partitions()} <= {(0, 0)}
-    assert "deadlock" not in log.read_text()[said:]
+    assert "deadlock" not in log.read_text()[log_start:]
     assert "ERROR" not in fleet.logs()
 
 
 @pytest.mark.parametrize("shared_url", ["postgres"], indirect=True)
-def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url: str, postgres_server: PostgresServer) -> None:
+def test_workers_that_leave_while_others_are_rescued_do_not_deadlock(url: str, postgres_server: PostgresServer) -> None:
     """As in every deployment: each gives back permits in some partitions, and has all looked at that hold jobs."""
     log = postgres_server.directory / "log"
-    said = log.stat().st_size
+    log_start = log.stat().st_size
     many, names = 6, "abcdef"
     together = threading.Barrier(many)
     with ExitStack() as apps:
@@ -108,10 +108,20 @@ def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url:
             tenants = random.Random(number).sample(names, len(names))
             for _ in range(30):
                 app.named("build").enqueue_many([(tenant,) for tenant in tenants for _ in range(2)])
-                row = WorkerRow(new_id(), "w", "h", 1, ["default"], ["build"], 1, (60 if number % 2 else 0) * SECOND, "1")
+                row = WorkerRow(
+                    new_id(),
+                    "w",
+                    host="h",
+                    pid=1,
+                    queues=["default"],
+                    tasks=["build"],
+                    concurrency=1,
+                    lease=(60 if number % 2 else 0) * SECOND,
+                    version="1",
+                )
                 app.store.join(row)
                 assert app._limit_registry is not None
-                app.store.admit(ClaimRequest(row.id, ("default",), 3, 3), app._limit_registry)
+                app.store.admit(ClaimRequest(row.id, ("default",), limit=3, slots=3), app._limit_registry)
                 together.wait()
                 if number % 2:
                     app.store.leave(row.id)
@@ -121,7 +131,7 @@ def test_workers_that_leave_and_are_lost_at_once_do_not_wait_for_each_other(url:
         with ThreadPoolExecutor(many) as pool:
             list(pool.map(work, range(many)))
         assert {partition.running for partition in each[0].store.partitions()} == {0}
-    assert "deadlock" not in log.read_text()[said:]
+    assert "deadlock" not in log.read_text()[log_start:]
 
 
 def edit(app: Rota) -> None:
@@ -143,7 +153,7 @@ def pause(app: Rota) -> None:
     app.pause(CHANGED, 0.2)
 
 
-def reap(app: Rota) -> None:
+def rescue_lost(app: Rota) -> None:
     for _ in range(50):
         app.store.rescue(500)
 
@@ -172,7 +182,17 @@ def insert_and_fail(app: Rota) -> None:
     task = app.named("fail").using(queue="elsewhere", max_attempts=1)
     task.enqueue_many([()] * 300)
     task.using(key="the only one").enqueue()
-    row = WorkerRow(new_id(), "elsewhere", "h", 1, ["elsewhere"], ["fail"], 1, 60 * SECOND, "1")
+    row = WorkerRow(
+        new_id(),
+        "elsewhere",
+        host="h",
+        pid=1,
+        queues=["elsewhere"],
+        tasks=["fail"],
+        concurrency=1,
+        lease=60 * SECOND,
+        version="1",
+    )
     app.store.join(row)
     claims = app.store.claim(ClaimRequest(row.id, ("elsewhere",), 500))
     app.store.finish(row.id, [Completion(claim.id, claim.claim, Failed(Failure("E", "m"))) for claim in claims])

@@ -1,4 +1,4 @@
-"""Rows that someone damaged: each concerns its own job, which fails readably, and neither other jobs nor any look at them."""
+"""A damaged row fails only its own job, with a clear reason, and breaks no listing."""
 
 from __future__ import annotations
 
@@ -51,9 +51,9 @@ def app(url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Rota]:
 
 def run(*command: str) -> str:
     """A command of `rota`, which neither fails nor complains."""
-    said = CliRunner().invoke(rota, [*command, "--app", "damaged_shop:app"], prog_name="rota")
-    assert (said.exit_code, said.stderr) == (0, ""), f"{command}: {said.output}\n{said.exception!r}"
-    return said.stdout
+    result = CliRunner().invoke(rota, [*command, "--app", "damaged_shop:app"], prog_name="rota")
+    assert (result.exit_code, result.stderr) == (0, ""), f"{command}: {result.output}\n{result.exception!r}"
+    return result.stdout
 
 
 def damaged(app: Rota, table: str, columns: Sequence[str]) -> list[tuple[Job[object], Damage]]:
@@ -71,7 +71,7 @@ def damaged(app: Rota, table: str, columns: Sequence[str]) -> list[tuple[Job[obj
     return list(zip(jobs, damages, strict=True))
 
 
-def check_looks(app: Rota, jobs: Sequence[Job[object]]) -> None:
+def check_listings(app: Rota, jobs: Sequence[Job[object]]) -> None:
     everything = {job.id for job in jobs}
     assert {job.id for job in app.jobs(limit=1_000)} == everything
     assert {row["id"] for row in json.loads(run("jobs", "--json", "--limit", "1000"))["jobs"]} == everything
@@ -101,7 +101,7 @@ def test_damaged_jobs_can_be_listed_run_retried_and_purged(app: Rota) -> None:
     waiting = damaged(app, "rota_jobs", ("args", "progress", "context"))
     good = app.named("take").enqueue_many([(number,) for number in range(20)])
     jobs = [job for job, _ in waiting]
-    check_looks(app, [*(job for job, _ in ended), *jobs, *good])
+    check_listings(app, [*(job for job, _ in ended), *jobs, *good])
     check_results(app, ended)
 
     with working(app):

@@ -1,4 +1,4 @@
-"""A worker inside another program does its host no harm."""
+"""An embedded worker does not harm its host program."""
 
 from __future__ import annotations
 
@@ -26,21 +26,21 @@ def test_a_web_server_keeps_responding_while_the_store_is_unavailable(
         fleet = Fleet(tmp_path, disposable_postgres.url(), execution_log)
         try:
             web = fleet.program("fault_web")
-            assert app.get(answer(web, "/enqueue")).wait(PATIENCE).status is State.SUCCEEDED
+            assert app.get(fetch(web, "/enqueue")).wait(PATIENCE).status is State.SUCCEEDED
             disposable_postgres.stop("immediate")
             eventually(lambda: web.log.count("the store is unavailable") >= 3)
-            assert answer(web, "/") == "here"
+            assert fetch(web, "/") == "here"
             with pytest.raises(HTTPError, match="503"):
-                answer(web, "/enqueue")
-            assert answer(web, "/") == "here"
+                fetch(web, "/enqueue")
+            assert fetch(web, "/") == "here"
             disposable_postgres.start()
-            assert app.get(eventually(lambda: answer(web, "/enqueue"))).wait(PATIENCE).status is State.SUCCEEDED
+            assert app.get(eventually(lambda: fetch(web, "/enqueue"))).wait(PATIENCE).status is State.SUCCEEDED
             assert web.alive
         finally:
             fleet.close()
 
 
-def answer(web: Program, path: str) -> str:
+def fetch(web: Program, path: str) -> str:
     port = eventually(lambda: re.search(r"port=(\d+)", web.log))[1]
     with urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE) as page:
         return str(page.read().decode())

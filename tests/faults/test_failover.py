@@ -1,4 +1,4 @@
-"""Another server takes the writes: workers find it among the hosts of their URL and leave the one that takes none any more."""
+"""Postgres fails over: workers find the new primary among the hosts of their URL, and leave the read-only one."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def catch_up(primary: PostgresServer, standby: PostgresServer) -> None:
 
 
 @pytest.mark.parametrize("synchronous", [False, True], ids=["asynchronous", "synchronous"])
-def test_workers_go_on_at_the_standby_that_was_promoted(
+def test_workers_continue_on_the_promoted_standby(
     app: Rota,
     fleet: Fleet,
     disposable_postgres: PostgresServer,
@@ -94,7 +94,7 @@ def test_workers_go_on_at_the_standby_that_was_promoted(
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_server_that_comes_back_as_a_standby_is_left(
+def test_workers_leave_a_server_that_comes_back_as_a_standby(
     app: Rota, fleet: Fleet, disposable_postgres: PostgresServer, standby: PostgresServer, execution_log: Path
 ) -> None:
     worker = fleet.worker(lease=30)
@@ -115,7 +115,7 @@ def test_a_server_that_comes_back_as_a_standby_is_left(
     assert worker.wait() == 0
 
 
-def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
+def test_workers_disconnect_from_a_server_that_becomes_read_only(
     fleet: Fleet, disposable_postgres: PostgresServer, execution_log: Path, tmp_path: Path
 ) -> None:
     url = disposable_postgres.url()

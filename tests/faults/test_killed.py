@@ -1,4 +1,4 @@
-"""Workers that die lose no job: what they held is taken back when their lease ends."""
+"""Workers that die lose no job: their jobs are rescued when their lease expires."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(app: Rot
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_worker_with_the_same_name_and_process_id_is_another(
+def test_a_new_worker_with_the_same_name_and_pid_rescues_the_old_ones_job(
     app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     """As a container has it that is started anew under the same host name, with its program as process 1."""
@@ -96,25 +96,25 @@ def test_a_worker_with_the_same_name_and_process_id_is_another(
 @pytest.mark.timeout(300)
 @pytest.mark.slow
 @pytest.mark.full(unless="postgres")
-def test_no_job_of_a_living_worker_is_ever_taken_for_lost(app: Rota, fleet: Fleet, execution_log: Path) -> None:
+def test_no_job_of_a_live_worker_is_ever_rescued(app: Rota, fleet: Fleet, execution_log: Path) -> None:
     """One looks for lost jobs in a tight loop while two workers take a thousand."""
     jobs = app.named("quick").enqueue_many([()] * 1_000)
     ended = threading.Event()
     lost = []
 
-    def reap() -> None:
+    def keep_rescuing() -> None:
         while not ended.is_set():
             lost.extend(app.store.rescue(500).lost)
 
-    reaper = threading.Thread(target=reap)
-    reaper.start()
+    rescuer = threading.Thread(target=keep_rescuing)
+    rescuer.start()
     try:
         for _ in range(2):
             fleet.worker()
         eventually(lambda: finished(app) == 1_000, within=60)
     finally:
         ended.set()
-        reaper.join()
+        rescuer.join()
     assert lost == []
     done = account(app, [job.id for job in jobs], execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: 1_000}, {})
@@ -138,7 +138,7 @@ def test_the_process_of_an_isolated_task_function_ends_with_its_worker(
 
 @pytest.mark.timeout(300)
 @pytest.mark.all_stores
-def test_jobs_come_back_after_a_lease_however_long_they_may_take(
+def test_jobs_are_rescued_after_one_lease_whatever_their_timeout(
     app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path
 ) -> None:
     """Until then the worker that holds them shows in the check."""
@@ -157,7 +157,7 @@ def test_jobs_come_back_after_a_lease_however_long_they_may_take(
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_batch_whose_sender_is_killed_half_way_is_not_there(app: Rota, fleet: Fleet, tmp_path: Path) -> None:
+def test_a_bulk_enqueue_that_is_killed_half_way_stores_no_job(app: Rota, fleet: Fleet, tmp_path: Path) -> None:
     half = tmp_path / "half"
     sender = fleet.program("fault_bulk", "40000", str(half))
     eventually(half.exists)

@@ -238,7 +238,7 @@ def test_a_banks_transactions_commit_exactly_once_under_faults_on_sqlite(bank: B
 
 
 @pytest.mark.parametrize("databases", ["redis+postgres"], indirect=True)
-def test_with_the_store_elsewhere_nothing_is_lost_and_no_receipt_lacks_its_entry(bank: Bank) -> None:
+def test_with_a_separate_store_nothing_is_lost_and_no_receipt_lacks_its_entry(bank: Bank) -> None:
     bank.strike("cancel", "written", IN_WORKER)
     bank.strike("timeout", "written", IN_WORKER)
     bank.strike("kill", "recorded", IN_WORKER)

@@ -1,4 +1,4 @@
-"""Limits hold over several processes that are killed, and nothing stalls: judged by what the bodies wrote down."""
+"""Limits hold across processes that are killed, and nothing stalls, as the task functions' own logs show."""
 
 from __future__ import annotations
 
@@ -98,8 +98,8 @@ class Trial:
 
         eventually(is_saturated)
 
-    def most_of(self, tasks: Sequence[str], told: Sequence[Line]) -> int:
-        return most_at_once([line for line in told if self.ids[line.job] in tasks], self.killed)
+    def most_of(self, tasks: Sequence[str], entries: Sequence[Line]) -> int:
+        return most_at_once([line for line in entries if self.ids[line.job] in tasks], self.killed)
 
     def kill(self) -> None:
         """Kill and replace the worker that last started a job under a concurrency limit."""
@@ -118,16 +118,16 @@ class Trial:
         done = account(self.app, list(ids), self.execution_log)
         assert set(done.states) == {State.SUCCEEDED}
         assert done.overlaps == []
-        told = lines(self.execution_log)
+        entries = lines(self.execution_log)
         rows = {row.id: row for step in range(0, len(ids), 500) for row in store.get(list(ids)[step : step + 500])}
-        assert {tasks: self.most_of(tasks, told) for tasks in LIMITS} == LIMITS
+        assert {tasks: self.most_of(tasks, entries) for tasks in LIMITS} == LIMITS
         for name in TENANTS:
-            of = [line for line in told if ids[line.job] == "tenant" and json.loads(rows[line.job].args)["*"] == [name]]
+            of = [line for line in entries if ids[line.job] == "tenant" and json.loads(rows[line.job].args)["*"] == [name]]
             assert most_at_once(of, self.killed) == 1, name
         for earlier, later in pairwise(sorted(claim_times([rows[job] for job, task in ids.items() if task == "spaced"]))):
             assert later - earlier >= SECOND // PER_SECOND
         # The same without the store's word: who began within a stretch was claimed in it, or had a slot at its beginning.
-        began = sorted(line.monotonic / 1e9 for line in told if line.word == "start" and ids[line.job] == "spaced")
+        began = sorted(line.monotonic / 1e9 for line in entries if line.word == "start" and ids[line.job] == "spaced")
         for (one, since), (other, until) in combinations(enumerate(began), 2):
             assert other - one <= (until - since) * PER_SECOND + WORKERS * SLOTS
 
@@ -138,11 +138,11 @@ def claim_times(rows: Sequence[JobRow]) -> Iterator[int]:
             yield row.claimed_at
 
 
-def most_at_once(told: Sequence[Line], killed: Mapping[int, int]) -> int:
+def most_at_once(entries: Sequence[Line], killed: Mapping[int, int]) -> int:
     """The largest number of bodies that ran at the same moment; one without an end ends with its process."""
-    ended = {(line.job, line.claim) for line in told if line.word == "end"}
-    moments = [(line.monotonic, 1 if line.word == "start" else -1) for line in told]
-    moments += [(killed[line.pid], -1) for line in told if line.pid in killed and (line.job, line.claim) not in ended]
+    ended = {(line.job, line.claim) for line in entries if line.word == "end"}
+    moments = [(line.monotonic, 1 if line.word == "start" else -1) for line in entries]
+    moments += [(killed[line.pid], -1) for line in entries if line.pid in killed and (line.job, line.claim) not in ended]
     now = most = 0
     for _, change in sorted(moments):
         now += change

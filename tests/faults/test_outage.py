@@ -1,4 +1,4 @@
-"""A server goes away, Postgres or Redis: workers wait, come back by themselves, and lose and repeat nothing."""
+"""Postgres or Redis becomes unavailable: workers wait, reconnect, and neither lose nor repeat a job."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
     assert waiting.wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: len(app.workers()) == 3)
     memory = idle.memory()
-    said = {worker: worker.log.count("\n") for worker in (busy, idle)}
+    line_counts = {worker: worker.log.count("\n") for worker in (busy, idle)}
 
     server.kill()
     down = time.monotonic()
@@ -73,7 +73,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
     threading.Event().wait(max(0.0, down + 5 - time.monotonic()))
     assert busy.alive
     assert idle.alive
-    for worker, lines in said.items():
+    for worker, lines in line_counts.items():
         assert worker.log.count("\n") - lines < 60, worker.log
         assert "Traceback" not in worker.log
     assert idle.memory() - memory < 20_000_000
@@ -90,7 +90,7 @@ def test_an_outage_is_waited_out_quietly(app: Rota, fleet: Fleet, server: Server
 
 
 @pytest.mark.slow
-def test_a_worker_started_before_its_server_works_once_that_is_there(fleet: Fleet, server: Server, url: str) -> None:
+def test_a_worker_started_before_its_server_works_once_the_server_is_up(fleet: Fleet, server: Server, url: str) -> None:
     server.stop()
     worker, other = fleet.worker(), fleet.worker()
     eventually(lambda: all("the store is unavailable" in each.log for each in (worker, other)))

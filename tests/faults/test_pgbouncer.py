@@ -1,4 +1,4 @@
-"""Behind PgBouncer in transaction mode no session is a worker's own, and none is needed."""
+"""Behind PgBouncer in transaction mode, a worker has no session of its own and needs none."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_workers_share_two_connections_under_limits(
     for word in ("WARNING", "ERROR", "Traceback"):
         assert word not in fleet.logs()
     assert left_behind(postgres_server) == []
-    servers = [row for row in bouncer.say("show servers") if "postgres" in row]
+    servers = [row for row in bouncer.admin_command("show servers") if "postgres" in row]
     assert 1 <= len(servers) <= 2
 
 
@@ -139,8 +139,8 @@ def test_a_session_pooler_only_needs_the_option(postgres_server: PostgresServer,
 
 
 def test_errors_behind_pgbouncer_name_the_pooler_option_or_the_rejected_parameter(bouncer: Bouncer, schema: str) -> None:
-    told = pytest.raises(StoreError, match=r"prepared statement.*pass pooler=True, or add \?pooler=true to the URL")
-    with Rota(bouncer.url(schema=schema, pooler="false")) as app, told:
+    refusal = pytest.raises(StoreError, match=r"prepared statement.*pass pooler=True, or add \?pooler=true to the URL")
+    with Rota(bouncer.url(schema=schema, pooler="false")) as app, refusal:
         app.send("x")
         with psycopg.connect(bouncer.url()) as other:
             other.execute("select 1")  # which takes the connection that knows the statement
@@ -149,7 +149,7 @@ def test_errors_behind_pgbouncer_name_the_pooler_option_or_the_rejected_paramete
         app.migrate()
 
 
-def test_every_way_to_enqueue_goes_through(app: Rota, postgres_server: PostgresServer) -> None:
+def test_every_way_to_enqueue_works_through_the_pooler(app: Rota, postgres_server: PostgresServer) -> None:
     async def many() -> None:
         jobs = await asyncio.gather(*(app.named("free").aenqueue() for _ in range(50)))
         assert len({job.id for job in jobs}) == 50
@@ -164,11 +164,11 @@ def test_every_way_to_enqueue_goes_through(app: Rota, postgres_server: PostgresS
 
 
 @pytest.mark.parametrize("schema", ["new"], indirect=True)
-def test_the_commands_go_through(url: str, app: Rota, postgres_server: PostgresServer) -> None:
+def test_the_commands_work_through_the_pooler(url: str, app: Rota, postgres_server: PostgresServer) -> None:
     def run(line: str, *more: str) -> str:
-        said = CliRunner().invoke(rota, [*line.split(), *more, "--url", url], prog_name="rota")
-        assert said.exit_code == 0, f"{line}: {said.output}\n{said.exception!r}"
-        return said.stdout
+        result = CliRunner().invoke(rota, [*line.split(), *more, "--url", url], prog_name="rota")
+        assert result.exit_code == 0, f"{line}: {result.output}\n{result.exception!r}"
+        return result.stdout
 
     run("migrate")
     assert "no pending migrations" in run("migrate --check")
@@ -212,7 +212,7 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(app: Rota, fleet:
 
 
 @pytest.mark.full
-def test_a_pooler_that_is_restarted_under_load_costs_nothing(
+def test_restarting_the_pooler_under_load_loses_and_repeats_no_job(
     app: Rota, fleet: Fleet, bouncer: Bouncer, execution_log: Path
 ) -> None:
     ids = [job.id for task in ("pair", "shared one", "free") for job in app.named(task).enqueue_many([()] * 70)]
@@ -224,7 +224,7 @@ def test_a_pooler_that_is_restarted_under_load_costs_nothing(
             bouncer.kill()
             bouncer.start()
         else:
-            bouncer.say("reconnect")
+            bouncer.admin_command("reconnect")
     eventually(lambda: app.stats().states[State.SUCCEEDED] == len(ids), within=PATIENCE)
     done = account(app, ids, execution_log)
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})

@@ -1,4 +1,4 @@
-"""Postgres goes away, restarts, or cuts connections: workers wait, come back by themselves, and lose and repeat nothing."""
+"""Postgres stops, restarts or cuts connections: workers wait, reconnect, and neither lose nor repeat a job."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def test_restarts_under_limits_lose_nothing_and_run_nothing_twice(
     assert "Traceback" not in fleet.logs()
 
 
-def test_backends_cut_one_after_the_other_under_load_cost_nothing(
+def test_terminating_backends_under_load_loses_and_repeats_no_job(
     app: Rota, fleet: Fleet, disposable_postgres: PostgresServer, execution_log: Path
 ) -> None:
     ids = [job.id for job in app.named("nap").enqueue_many([(0.01,)] * 1_000)]
@@ -76,7 +76,9 @@ def test_backends_cut_one_after_the_other_under_load_cost_nothing(
             begun = starts(execution_log)
             eventually(lambda begun=begun: starts(execution_log) >= min(begun + 50, len(ids)))
             backends = eventually(
-                lambda: {pid: said for pid, said in disposable_postgres.backends().items() if pid != admin.info.backend_pid}
+                lambda: {
+                    pid: activity for pid, activity in disposable_postgres.backends().items() if pid != admin.info.backend_pid
+                }
             )
             pid = max(backends, key=lambda pid: (backends[pid] not in cut, pid))  # one that does what none did that was cut
             cut.append(backends[pid])

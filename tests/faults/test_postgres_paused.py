@@ -1,4 +1,4 @@
-"""Nobody waits without end for a Postgres that is paused."""
+"""No call waits for ever for a paused Postgres."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ ENQUEUES: dict[str, Callable[[Rota], object]] = {
 
 
 @pytest.mark.parametrize("way", ENQUEUES)
-def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_goes_on(
+def test_an_enqueue_fails_with_a_clear_error_and_the_next_works_when_the_server_resumes(
     disposable_postgres: PostgresServer, way: str
 ) -> None:
     with Rota(disposable_postgres.url(connect_timeout="2"), reply_timeout=4) as app:

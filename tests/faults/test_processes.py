@@ -1,4 +1,4 @@
-"""What systems differ in: forks after use, and signals that some of them lack."""
+"""Differences between platforms: forks after use, and missing signals."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_parent_and_child_both_enqueue_after_a_fork(app: Rota, fleet: Fleet) -> 
 
 
 @pytest.mark.parametrize(("task", "kin"), [("split", "nap"), ("asplit", "anap"), ("split_isolated", "hog_isolated")])
-def test_a_task_function_that_comes_back_in_its_fork_too_leaves_no_second_worker(
+def test_a_task_function_that_also_returns_in_its_fork_leaves_no_second_worker(
     app: Rota, fleet: Fleet, execution_log: Path, task: str, kin: str
 ) -> None:
     """It would take jobs out of pipes and off loops that it shares with the worker, and outlive that."""
@@ -72,7 +72,7 @@ def test_a_worker_runs_on_a_system_without_the_signals_of_unix(app: Rota, fleet:
 
 
 @pytest.mark.parametrize("shared_url", ["sqlite"], indirect=True)
-def test_a_program_in_one_archive_runs_its_own_app(url: str, app: Rota, tmp_path: Path) -> None:
+def test_a_zipapp_runs_a_worker_for_its_own_app(url: str, app: Rota, tmp_path: Path) -> None:
     """As `python -m zipapp` makes it, started from elsewhere."""
     job = app.send("ok")
     archive = tmp_path / "shop.pyz"
@@ -83,5 +83,5 @@ def test_a_program_in_one_archive_runs_its_own_app(url: str, app: Rota, tmp_path
     with warm.Popen([sys.executable, archive, "worker", "--app", "shop.tasks:app"], stderr=subprocess.PIPE) as worker:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         worker.send_signal(signal.SIGTERM)
-        said = worker.communicate(timeout=PATIENCE)[1]
-    assert worker.returncode == 0, said
+        stderr = worker.communicate(timeout=PATIENCE)[1]
+    assert worker.returncode == 0, stderr

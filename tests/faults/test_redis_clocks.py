@@ -46,8 +46,8 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
 
     done = account(app, ids, fleet.execution_log, server_crashed=True)  # what bodies tell of the time of day is wrong
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(ids)}, {})
-    told = lines(fleet.execution_log)
-    wrong = {line.pid: round((line.wall / 1e6 - time.time()) / HOUR) for line in told}
+    entries = lines(fleet.execution_log)
+    wrong = {line.pid: round((line.wall / 1e6 - time.time()) / HOUR) for line in entries}
     assert wrong == dict(zip([worker.pid for worker in workers], WRONG, strict=True))
     assert most_of(fleet, [job.id for job in pairs]) == 2
     for number in range(len(TENANTS)):
@@ -55,7 +55,7 @@ def test_workers_with_clocks_an_hour_off_respect_delays_limits_and_leases(app: R
     rows = {row.id: row for row in rows_of(app, ids)}
     claims = sorted(rows[job.id].claimed_at or 0 for job in spaced)
     assert [later - earlier for earlier, later in pairwise(claims) if later - earlier < SECOND // PER_SECOND] == []
-    for line in told:
+    for line in entries:
         if line.word == "start" and line.job in late:
             assert line.monotonic - before >= late[line.job] * 1_000_000_000
             assert (rows[line.job].claimed_at or 0) >= rows[line.job].due

@@ -1,4 +1,4 @@
-"""A node of a cluster that has not the keys, or a cluster that is down: all are told so, and workers go on when it is over."""
+"""A cluster node that lacks the store's slot, or a cluster that is down: callers get an error, and workers recover."""
 
 from __future__ import annotations
 
@@ -76,9 +76,9 @@ def test_a_slot_on_another_node_is_reported_with_that_node(app: Rota, fleet: Fle
     with serving(listen="tcp", cluster_enabled="yes") as other:
         slot.give_to(other)
         words = f"the cluster node at {HOST}:{node.port}/0 does not hold the jobs and redirects to {HOST}:{other.port} "
-        assert_told(url, words)
+        assert_reported(url, words)
         workers = [running, fleet.worker()]
-        assert_going_on(app, workers, words, lambda: slot.take_from(other))
+        assert_workers_recover(app, workers, words, lambda: slot.take_from(other))
 
 
 def test_a_slot_without_a_node_is_reported(app: Rota, fleet: Fleet, node: RedisServer, url: str) -> None:
@@ -87,28 +87,28 @@ def test_a_slot_without_a_node_is_reported(app: Rota, fleet: Fleet, node: RedisS
     slot = Slot(node)
     slot.drop()
     words = f"the cluster at {HOST}:{node.port}/0 cannot serve the jobs now"
-    assert_told(url, words)
+    assert_reported(url, words)
     workers = [running, fleet.worker()]
-    assert_going_on(app, workers, words, slot.take)
+    assert_workers_recover(app, workers, words, slot.take)
 
 
 def works(app: Rota) -> bool:
     return app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def assert_told(url: str, words: str) -> None:
-    """A client and a command are told so, each in a line."""
+def assert_reported(url: str, words: str) -> None:
+    """A client and a command each report the error in one line."""
     with Rota(url) as app, pytest.raises(StoreUnavailable) as refused:
         app.send("quick")
     result = CliRunner().invoke(rota, ["jobs", "--url", url])
     assert result.exit_code == 1
-    for said in (str(refused.value), result.stderr.strip()):
-        assert words in said
-        assert "\n" not in said
+    for message in (str(refused.value), result.stderr.strip()):
+        assert words in message
+        assert "\n" not in message
 
 
-def assert_going_on(app: Rota, workers: list[Program], words: str, end: Callable[[], None]) -> None:
-    """Workers are told so, one that starts as well, and work again once it is over."""
+def assert_workers_recover(app: Rota, workers: list[Program], words: str, end: Callable[[], None]) -> None:
+    """Running and starting workers report the error, and work again once it is over."""
     for worker in workers:
         eventually(lambda worker=worker: words in worker.log, within=PATIENCE)  # type: ignore[misc]
     end()

@@ -86,7 +86,7 @@ def test_a_redirect_to_another_cluster_is_not_followed(shard: Shard) -> None:
         assert ask(shard.primary, "DBSIZE") == 0
 
 
-def test_only_a_seed_leads_to_a_rebuilt_cluster(shard: Shard) -> None:
+def test_a_rebuilt_cluster_is_accepted_only_at_an_address_in_the_url(shard: Shard) -> None:
     with Rota(url_of(shard.primary)) as seeded, Rota(url_of(shard.replica)) as unseeded:
         for app in (seeded, unseeded):
             app.send("quick")

@@ -115,7 +115,7 @@ def new() -> NewJob:
     return NewJob(id=new_id(), task="quick", queue="default", args="{}")
 
 
-def test_a_planned_failover_loses_repeats_and_refuses_nothing(
+def test_a_planned_failover_neither_loses_nor_repeats_nor_refuses_a_job(
     cluster: RedisCluster, prefix: str, app: Rota, fleet: Fleet
 ) -> None:
     with loaded(app, fleet) as load:
@@ -123,7 +123,7 @@ def test_a_planned_failover_loses_repeats_and_refuses_nothing(
     assert_each_ran_once(load)
 
 
-def test_a_migration_that_outlasts_the_leases_loses_repeats_and_refuses_nothing(
+def test_a_migration_that_outlasts_the_leases_neither_loses_nor_repeats_nor_refuses_a_job(
     cluster: RedisCluster, prefix: str, app: Rota, fleet: Fleet, tmp_path: Path
 ) -> None:
     with loaded(app, fleet, lease=2) as load:
@@ -137,7 +137,7 @@ def test_a_migration_that_outlasts_the_leases_loses_repeats_and_refuses_nothing(
     assert_each_ran_once(load)
 
 
-def test_an_atomic_migration_loses_repeats_and_refuses_nothing(
+def test_an_atomic_migration_neither_loses_nor_repeats_nor_refuses_a_job(
     cluster: RedisCluster, prefix: str, app: Rota, fleet: Fleet
 ) -> None:
     source, target = cluster.shard(prefix)[0], cluster.other_primary(prefix)
@@ -247,7 +247,9 @@ def test_any_node_is_a_seed_and_a_dead_one_is_skipped(cluster: RedisCluster, pre
 
 
 @pytest.mark.parametrize("prefix", ["rota", "shop", "events", "mail"])
-def test_the_facts_name_the_primary_and_prefixes_for_the_others(cluster: RedisCluster, prefix: str, app: Rota) -> None:
+def test_health_names_the_stores_primary_and_a_prefix_for_each_other_primary(
+    cluster: RedisCluster, prefix: str, app: Rota
+) -> None:
     facts = app.store.health().facts
     own = cluster.shard(prefix)[0]
     assert facts["primary"] == f"{HOST}:{own.port}"

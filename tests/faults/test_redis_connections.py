@@ -1,4 +1,4 @@
-"""However many threads, coroutines and workers there are in a process, it opens few connections to Redis, and leaves none."""
+"""A process opens few connections to Redis and leaks none, however many threads, coroutines and workers it has."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_threads_and_coroutines_share_a_few_connections_alongside_those_of_worke
     eventually(lambda: disposable_redis.clients() == {})
 
 
-def test_an_idle_worker_holds_three_to_six_and_one_app_that_enqueues_from_one_thread_another(
+def test_an_idle_worker_holds_three_to_six_connections_and_an_enqueuing_app_one(
     disposable_redis: RedisServer,
 ) -> None:
     with Rota(disposable_redis.url()) as app:
@@ -103,7 +103,7 @@ def test_an_idle_worker_holds_three_to_six_and_one_app_that_enqueues_from_one_th
     eventually(lambda: disposable_redis.clients() == {})
 
 
-def test_each_size_that_is_set_holds(disposable_redis: RedisServer) -> None:
+def test_max_size_bounds_the_number_of_connections(disposable_redis: RedisServer) -> None:
     """Also for apps that are opened and closed again and again."""
     for most in (1, 2, 7):
         with (

@@ -1,4 +1,4 @@
-"""Another Redis takes the writes: workers ask the Sentinels which, and leave the one that takes none any more."""
+"""Redis fails over: workers ask the Sentinels for the new primary, and leave the read-only one."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def url(sentinel: Sentinel) -> str:
     return f"redis+sentinel://{host}:{port}/{sentinel.name}"
 
 
-def test_workers_go_on_at_the_replica_that_took_over(
+def test_workers_continue_on_the_replica_that_took_over(
     app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, execution_log: Path
 ) -> None:
     """What a primary had acknowledged and not yet passed on is lost with it: the last jobs, and none before one that is there.
@@ -89,7 +89,7 @@ def test_workers_go_on_at_the_replica_that_took_over(
 
 
 @pytest.mark.full
-def test_workers_follow_a_switch_that_somebody_asked_for(
+def test_workers_follow_a_requested_failover(
     app: Rota, fleet: Fleet, primary: RedisServer, replica: RedisServer, sentinel: Sentinel, execution_log: Path
 ) -> None:
     """The first one is there all the time, and comes to be the other's replica: what it took in between is forgotten."""
@@ -111,7 +111,7 @@ def test_workers_follow_a_switch_that_somebody_asked_for(
     assert "Traceback" not in worker.log
 
 
-def test_a_server_that_takes_no_writes_from_now_on_is_noticed_and_left(
+def test_workers_wait_while_the_server_is_read_only_and_then_continue(
     fleet: Fleet, primary: RedisServer, replica: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     url = primary.url()

@@ -1,4 +1,4 @@
-"""Lone jobs that Redis hands to workers that sleep, whatever becomes of those."""
+"""Jobs that Redis delivers directly to idle workers still run, whatever happens to those workers."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def asleep(server: RedisServer, workers: int) -> None:
 
 
 @pytest.mark.parametrize("harm", [cut_off, crash])
-def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them(
+def test_delivered_jobs_run_once_although_connections_are_cut_or_the_server_crashes(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, harm: Harm
 ) -> None:
     workers = [fleet.worker(lease=600, poll=600) for _ in range(2)]
@@ -62,7 +62,7 @@ def test_lone_jobs_go_on_whatever_becomes_of_the_worker_that_offered_to_run_them
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one_is_lost(
+def test_a_job_delivered_to_a_frozen_worker_runs_elsewhere_after_its_lease_expires(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     frozen = fleet.worker(lease=SHORT_LEASE, poll=600)
@@ -81,7 +81,7 @@ def test_a_lone_job_that_a_frozen_worker_was_handed_runs_elsewhere_once_that_one
     assert ended([frozen, other])
 
 
-def test_a_lone_job_does_not_wait_for_a_worker_that_is_being_stopped(
+def test_a_job_is_not_delivered_to_a_stopping_worker(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     """It had offered to run what comes next, and waits for its last body now."""

@@ -1,4 +1,4 @@
-"""Somebody deletes keys of Redis by hand while workers run and sleep: nothing hangs, and what is left adds up again."""
+"""Redis keys are deleted by hand under busy and idle workers: nothing hangs, and the counts are repaired."""
 
 from __future__ import annotations
 
@@ -58,12 +58,12 @@ def run_repair(app: Rota) -> None:
     app.store.prune({}, 1)
 
 
-def numbers(app: Rota) -> dict[tuple[str, str, State], int]:
+def counted_jobs(app: Rota) -> dict[tuple[str, str, State], int]:
     """How many jobs there are, as they are counted."""
     return {(count.queue, count.task, count.state): count.jobs for count in app.stats().counts}
 
 
-def there(app: Rota) -> dict[tuple[str, str, State], int]:
+def listed_jobs(app: Rota) -> dict[tuple[str, str, State], int]:
     """The same of all that are found."""
     return dict(Counter((row.queue, row.task, row.state) for row in app.store.find(Filter(), 100_000)))
 
@@ -72,7 +72,7 @@ def ids_of(jobs: list[Job[object]]) -> list[str]:
     return [job.id for job in jobs]
 
 
-def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_other_from_its_end(
+def test_deleting_the_keys_of_jobs_in_each_state_under_load_blocks_no_other_job(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, tmp_path: Path
 ) -> None:
     """The waiting of those who wait for such a job ends."""
@@ -111,8 +111,8 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     assert (found.states, found.repeated) == ({State.SUCCEEDED: len(left)}, {})
 
     run_repair(app)
-    assert numbers(app) == there(app)
-    assert {state for _, _, state in numbers(app)} == {State.SUCCEEDED}
+    assert counted_jobs(app) == listed_jobs(app)
+    assert {state for _, _, state in counted_jobs(app)} == {State.SUCCEEDED}
     assert app.limits() == []
     assert [*keys.scan_iter("{rota}:queued*"), *keys.scan_iter("{rota}:held*")] == []
     assert ended([first, limited, helper])
@@ -124,7 +124,7 @@ def test_a_hundred_jobs_of_each_state_whose_keys_are_deleted_under_load_keep_no_
     ["queued:0:default", "queued", "scheduled", "counts", "all", "keys", "workers", "leases", "sleepers", "offers", "running"],
 )
 @pytest.mark.full(unless="default|leases|running")
-def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
+def test_deleting_a_shared_key_under_load_loses_no_job(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, name: str, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
@@ -143,7 +143,7 @@ def test_a_whole_key_that_is_deleted_under_load_costs_no_job(
     eventually(lambda: run_repair(app) or all_final(app, ids), within=PATIENCE)
     done = account(app, ids, fleet.execution_log, server_crashed=True)
     assert done.states == {State.SUCCEEDED: len(ids)}
-    eventually(lambda: run_repair(app) or numbers(app) == there(app))
+    eventually(lambda: run_repair(app) or counted_jobs(app) == listed_jobs(app))
     assert app.named("quick").enqueue().wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: len(app.workers()) == 2)
     assert ended(workers)
@@ -168,12 +168,12 @@ def test_a_limit_recovers_after_its_keys_are_deleted_under_load(
     assert (done.states, done.repeated) == ({State.SUCCEEDED: len(jobs)}, {})
     run_repair(app)
     assert app.limits() == []
-    assert numbers(app) == there(app)
+    assert counted_jobs(app) == listed_jobs(app)
     assert ended(workers)
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_from_then(
+def test_busy_and_idle_workers_continue_after_the_server_is_flushed(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, keys: Redis, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
@@ -192,12 +192,12 @@ def test_a_server_that_is_emptied_under_workers_that_run_and_sleep_is_worked_on_
     for queue in ("default", "other"):
         assert app.named("quick").using(queue=queue).enqueue().wait(PATIENCE).status is State.SUCCEEDED
     run_repair(app)
-    assert numbers(app) == there(app)
+    assert counted_jobs(app) == listed_jobs(app)
     assert ended([busy, asleep])
     assert "Traceback" not in fleet.logs()
 
 
-def test_looks_and_changes_go_on_and_a_check_reports_that_keys_were_deleted(
+def test_commands_still_work_and_check_reports_that_keys_were_deleted(
     app: Rota, keys: Redis, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     module = ModuleType("shop_of_lost_keys")
@@ -206,17 +206,19 @@ def test_looks_and_changes_go_on_and_a_check_reports_that_keys_were_deleted(
     jobs = ids_of(app.named("quick").enqueue_many([()] * EACH))
     assert deleted(keys, jobs[: EACH // 2]) == EACH // 2
 
-    def said(*command: str, status: int = 0) -> str:
-        told = CliRunner().invoke(rota, [*command, "--app", "shop_of_lost_keys:app"], prog_name="rota")
-        assert told.exit_code == status, f"{command}: {told.output}\n{told.exception!r}"
-        return told.output
+    def run_command(*command: str, status: int = 0) -> str:
+        result = CliRunner().invoke(rota, [*command, "--app", "shop_of_lost_keys:app"], prog_name="rota")
+        assert result.exit_code == status, f"{command}: {result.output}\n{result.exception!r}"
+        return result.output
 
-    assert {each["id"] for each in json.loads(said("jobs", "--json", "--limit", "1000"))["jobs"]} == set(jobs[EACH // 2 :])
+    assert {each["id"] for each in json.loads(run_command("jobs", "--json", "--limit", "1000"))["jobs"]} == set(
+        jobs[EACH // 2 :]
+    )
     for command in ("stats", "top --once", "queues", "jobs", "limits"):
-        said(*command.split())
-    said("jobs", "show", jobs[0], status=1)
+        run_command(*command.split())
+    run_command("jobs", "show", jobs[0], status=1)
     app.purge()
-    assert f"{EACH // 2} jobs were lost" in " ".join(said("check", status=1).split())
-    assert numbers(app) == {("default", "quick", State.QUEUED): EACH // 2}
-    said("jobs", "cancel", "--status", "queued", "--yes")
-    assert numbers(app) == {("default", "quick", State.CANCELLED): EACH // 2}
+    assert f"{EACH // 2} jobs were lost" in " ".join(run_command("check", status=1).split())
+    assert counted_jobs(app) == {("default", "quick", State.QUEUED): EACH // 2}
+    run_command("jobs", "cancel", "--status", "queued", "--yes")
+    assert counted_jobs(app) == {("default", "quick", State.CANCELLED): EACH // 2}

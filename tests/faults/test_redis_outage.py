@@ -1,5 +1,4 @@
-"""Redis is killed, restarts, stands still, or cuts connections: workers wait, come back by themselves, and lose and repeat
-nothing that the server was to keep."""
+"""Redis is killed, restarts, freezes or cuts connections: workers reconnect, and neither lose nor repeat a persisted job."""
 
 from __future__ import annotations
 
@@ -82,7 +81,7 @@ HARMS: tuple[Harm, ...] = (
 )
 
 
-def test_under_load_none_of_it_loses_or_repeats_a_job(
+def test_no_kind_of_fault_under_load_loses_or_repeats_a_job(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     """With every write on disk before it is answered, as the server is set up here."""
@@ -101,7 +100,9 @@ def test_under_load_none_of_it_loses_or_repeats_a_job(
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_sleeping_worker_is_notified_again_after_each_of_it(app: Rota, fleet: Fleet, disposable_redis: RedisServer) -> None:
+def test_a_sleeping_worker_is_notified_again_after_each_kind_of_fault(
+    app: Rota, fleet: Fleet, disposable_redis: RedisServer
+) -> None:
     worker = fleet.worker(poll=600)
     app.named("quick").enqueue().wait(PATIENCE)
     for harm in HARMS:
@@ -110,7 +111,7 @@ def test_a_sleeping_worker_is_notified_again_after_each_of_it(app: Rota, fleet: 
     assert ended([worker])
 
 
-def test_many_restarts_within_seconds_are_each_survived(app: Rota, fleet: Fleet, disposable_redis: RedisServer) -> None:
+def test_workers_survive_many_restarts_within_seconds(app: Rota, fleet: Fleet, disposable_redis: RedisServer) -> None:
     workers = [fleet.worker(poll=600) for _ in range(2)]
     app.named("quick").enqueue().wait(PATIENCE)
     for _ in range(3):
@@ -160,7 +161,7 @@ def made_at(id: str) -> int:
     return int(id.replace("-", "")[:12], 16) * 1_000
 
 
-def test_workers_go_on_where_a_server_came_back_with_an_old_snapshot(
+def test_workers_continue_after_the_server_restores_an_old_snapshot(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     """What was done since is forgotten, the workers themselves included, so it is done again; nothing is left running."""
@@ -181,7 +182,7 @@ def test_workers_go_on_where_a_server_came_back_with_an_old_snapshot(
     assert "Traceback" not in fleet.logs()
 
 
-def test_workers_go_on_where_somebody_emptied_the_server(
+def test_workers_continue_after_the_server_is_flushed(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     app.named("nap").enqueue_many([(0.01,)] * 2_000)
@@ -196,10 +197,10 @@ def test_workers_go_on_where_somebody_emptied_the_server(
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_read_its_data(
+def test_a_worker_started_before_its_server_works_once_the_server_has_loaded_its_data(
     fleet: Fleet, disposable_redis: RedisServer, url: str
 ) -> None:
-    with Rota(url) as app, disposable_redis.client() as admin, ThreadPoolExecutor(1) as beside:
+    with Rota(url) as app, disposable_redis.client() as admin, ThreadPoolExecutor(1) as executor:
         app.named("later").using(delay=3_600).enqueue_many([()] * 6_000)
         # Microseconds for each job, and the bytes after which the server looks whether anybody asks it for something.
         disposable_redis.set(key_load_delay=5_000, loading_process_events_interval_bytes=1_024)
@@ -210,7 +211,7 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
         eventually(lambda: all("the store is unavailable" in each.log for each in (worker, other)))
         other.send(signal.SIGTERM)
         assert other.wait() == 0
-        started = beside.submit(disposable_redis.start)
+        started = executor.submit(disposable_redis.start)
         eventually(lambda: "is still loading its data" in worker.log)
         with pytest.raises(StoreUnavailable, match=r"is still loading its data .*: wait"):
             app.named("quick").enqueue()
@@ -221,7 +222,7 @@ def test_a_worker_started_before_its_server_works_once_that_is_there_and_has_rea
     assert "Traceback" not in fleet.logs()
 
 
-def test_a_server_that_stands_still_for_longer_than_a_lease_costs_no_more_than_lost_leases(
+def test_a_server_frozen_for_longer_than_a_lease_repeats_only_jobs_whose_lease_was_lost(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path
 ) -> None:
     """It may take a job back from a worker that could not beat, and hear that one afterwards."""

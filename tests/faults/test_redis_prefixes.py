@@ -1,4 +1,4 @@
-"""Two stores under two prefixes of one server, with workers of each at once: neither knows of the other."""
+"""Two stores under two prefixes of one server, each with running workers, do not affect each other."""
 
 from __future__ import annotations
 
@@ -85,17 +85,19 @@ def client(disposable_redis: RedisServer) -> Iterator[Redis]:
         yield client
 
 
-def said(side: Side, monkeypatch: pytest.MonkeyPatch, *command: str) -> Mapping[str, object]:
+def run_command(side: Side, monkeypatch: pytest.MonkeyPatch, *command: str) -> Mapping[str, object]:
     module = ModuleType("one_side")
     module.app = side.app  # type: ignore[attr-defined]
     monkeypatch.setitem(sys.modules, "one_side", module)
-    told = CliRunner().invoke(rota, [*command, "--app", "one_side:app"], prog_name="rota")
-    assert told.exit_code in (0, 1), f"{command}: {told.output}\n{told.exception!r}"
-    found: Mapping[str, object] = json.loads(told.stdout)
+    result = CliRunner().invoke(rota, [*command, "--app", "one_side:app"], prog_name="rota")
+    assert result.exit_code in (0, 1), f"{command}: {result.output}\n{result.exception!r}"
+    found: Mapping[str, object] = json.loads(result.stdout)
     return found
 
 
-def test_workers_of_both_run_their_own_jobs_under_their_own_limits_and_keys(sides: tuple[Side, Side], client: Redis) -> None:
+def test_workers_of_each_prefix_run_their_own_jobs_under_their_own_limits_and_keys(
+    sides: tuple[Side, Side], client: Redis
+) -> None:
     workers = [worker for side in sides for worker in side.workers()]
     for side in sides:
         side.enqueue()
@@ -112,7 +114,7 @@ def test_workers_of_both_run_their_own_jobs_under_their_own_limits_and_keys(side
 
 
 @pytest.mark.full
-def test_a_limit_that_is_full_on_one_side_holds_nobody_on_the_other(sides: tuple[Side, Side], tmp_path: Path) -> None:
+def test_a_limit_or_pause_under_one_prefix_holds_no_job_under_the_other(sides: tuple[Side, Side], tmp_path: Path) -> None:
     shop, other = sides
     for side in sides:
         side.enqueue()
@@ -135,7 +137,7 @@ def test_a_limit_that_is_full_on_one_side_holds_nobody_on_the_other(sides: tuple
     assert ended(workers)
 
 
-def test_a_notification_and_a_lone_job_reach_the_sleepers_of_their_own_side_alone(
+def test_notifications_and_deliveries_reach_only_the_workers_of_their_own_prefix(
     sides: tuple[Side, Side], client: Redis
 ) -> None:
     """Nobody looks by the clock for ten minutes."""
@@ -158,21 +160,21 @@ def test_commands_show_only_the_data_of_their_own_prefix(sides: tuple[Side, Side
     eventually(lambda: [len(side.app.workers()) for side in sides] == [1, 1], within=PATIENCE)
     words = ({"default", "narrow"}, {"theirs"})
     for side, its, others, wanted in ((shop, words[0], words[1], set(shop.ids)), (other, words[1], words[0], {only.id})):
-        rows = said(side, monkeypatch, "jobs", "--json", "--limit", "10000")["jobs"]
+        rows = run_command(side, monkeypatch, "jobs", "--json", "--limit", "10000")["jobs"]
         assert isinstance(rows, list)
         assert {row["id"] for row in rows} == wanted
         assert sum(side.app.stats().states.values()) == len(wanted)
         assert {count.queue for count in side.app.stats().counts} == its
         for command in ("stats --json", "top --once --json", "check --json", "queues --json"):
-            told = json.dumps(said(side, monkeypatch, *command.split()))
-            assert [word for word in others if f'"{word}"' in told or f"'{word}'" in told] == [], (command, told)
-    assert said(shop, monkeypatch, "check", "--json")["paused"] != []
-    assert said(other, monkeypatch, "check", "--json")["paused"] == []
+            output = json.dumps(run_command(side, monkeypatch, *command.split()))
+            assert [word for word in others if f'"{word}"' in output or f"'{word}'" in output] == [], (command, output)
+    assert run_command(shop, monkeypatch, "check", "--json")["paused"] != []
+    assert run_command(other, monkeypatch, "check", "--json")["paused"] == []
     assert ended(workers)
 
 
 @pytest.mark.full
-def test_a_side_whose_keys_are_deleted_by_its_prefix_leaves_the_other_at_work(sides: tuple[Side, Side], client: Redis) -> None:
+def test_deleting_the_keys_of_one_prefix_leaves_the_other_working(sides: tuple[Side, Side], client: Redis) -> None:
     """With the pattern that the guide has, under load; and its own workers go on as well."""
     shop, other = sides
     workers = [worker for side in sides for worker in side.workers()]

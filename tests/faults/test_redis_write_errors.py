@@ -1,4 +1,4 @@
-"""Redis refuses: no memory or no disk is left, or a user lacks permissions. What can go on goes on, and the rest waits."""
+"""Redis refuses writes for lack of memory, disk space or permissions. Workers do what they still can, and wait for the rest."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def url(disposable_redis: RedisServer) -> str:
     return disposable_redis.url()
 
 
-def test_without_memory_workers_keep_their_jobs_and_end_them_and_new_ones_are_refused(
+def test_a_server_out_of_memory_refuses_new_jobs_but_lets_workers_finish_theirs(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     go = tmp_path / "go"
@@ -104,7 +104,7 @@ def refuses(admin: redis.Redis) -> bool:
 
 
 @pytest.mark.parametrize("failing", [no_snapshots, full_disk])
-def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
+def test_workers_wait_for_a_server_that_cannot_write_to_its_disk(
     app: Rota,
     fleet: Fleet,
     disposable_redis: RedisServer,
@@ -132,7 +132,9 @@ def test_a_server_that_cannot_write_to_its_disk_is_waited_for(
     assert "Traceback" not in worker.log
 
 
-def test_a_worker_whose_password_comes_to_be_right_works_from_then_on(fleet: Fleet, disposable_redis: RedisServer) -> None:
+def test_a_worker_with_a_rejected_password_works_once_the_password_is_accepted(
+    fleet: Fleet, disposable_redis: RedisServer
+) -> None:
     url = disposable_redis.url(user="worker", password="secret")
     with disposable_redis.client() as admin:
         admin.execute_command("ACL SETUSER", "worker", "resetpass", ">other")
@@ -163,7 +165,7 @@ def test_a_briefly_revoked_privilege_costs_no_job(fleet: Fleet, disposable_redis
         assert worker.wait() == 0
 
 
-def test_a_worker_that_may_not_work_reports_what_it_needs_and_ends(fleet: Fleet, disposable_redis: RedisServer) -> None:
+def test_a_worker_without_permissions_logs_what_it_needs_and_exits(fleet: Fleet, disposable_redis: RedisServer) -> None:
     with disposable_redis.client() as admin:
         admin.execute_command("ACL SETUSER", "worker", "-@scripting")
     worker = fleet.program("fault_worker", "{}", url=disposable_redis.url(user="worker", password="secret"))
@@ -181,7 +183,7 @@ def test_a_server_that_is_too_old_is_refused(fleet: Fleet) -> None:
 
 
 @pytest.mark.parametrize(
-    ("settings", "told"),
+    ("settings", "warning"),
     [
         (
             {"maxmemory": "64mb", "maxmemory_policy": "allkeys-lru"},
@@ -192,12 +194,12 @@ def test_a_server_that_is_too_old_is_refused(fleet: Fleet) -> None:
     ],
 )
 def test_a_starting_worker_warns_about_a_server_that_may_lose_jobs(
-    fleet: Fleet, disposable_redis: RedisServer, settings: dict[str, str], told: str
+    fleet: Fleet, disposable_redis: RedisServer, settings: dict[str, str], warning: str
 ) -> None:
     disposable_redis.set(**settings)
     worker = fleet.worker()
-    eventually(lambda: told in worker.log)
-    assert f"WARNING {told}" in worker.log or f"WARNING there is no append-only file: {told}" in worker.log
+    eventually(lambda: warning in worker.log)
+    assert f"WARNING {warning}" in worker.log or f"WARNING there is no append-only file: {warning}" in worker.log
 
 
 def test_a_durable_server_causes_no_warning(fleet: Fleet, app: Rota) -> None:

@@ -1,4 +1,4 @@
-"""Each firing is one job, among workers that are killed and whose clocks are wrong."""
+"""Each scheduled run is one job, even among workers that are killed or have skewed clocks."""
 
 from __future__ import annotations
 

@@ -42,8 +42,8 @@ def test_many_processes_and_a_slow_writer_share_a_file_without_an_error(app: Rot
     enqueuers = [fleet.program("fault_enqueuer", "2.0") for _ in range(2)]
     for enqueuer in enqueuers:
         assert enqueuer.wait(240) == 0, enqueuer.log
-    told = [json.loads(enqueuer.log.splitlines()[-1]) for enqueuer in enqueuers]
-    ids = [job for each in told for job in each["ids"]]
+    reports = [json.loads(enqueuer.log.splitlines()[-1]) for enqueuer in enqueuers]
+    ids = [job for each in reports for job in each["ids"]]
     assert writer.alive, writer.log
     writer.kill()
     eventually(lambda: app.stats().states[State.SUCCEEDED] >= len(ids), within=PATIENCE)
@@ -72,10 +72,10 @@ class TestFullDisk:
     @pytest.fixture
     def folder(self, tmp_path: Path) -> Iterator[Path]:
         """A file system of 20 MB, where there is the right to mount one."""
-        place = tmp_path / "small"
-        place.mkdir()
-        with small_disk(place, 20):
-            yield place
+        mount_point = tmp_path / "small"
+        mount_point.mkdir()
+        with small_disk(mount_point, 20):
+            yield mount_point
 
     def test_outcomes_wait_for_disk_space_and_few_lines_are_logged(
         self, app: Rota, fleet: Fleet, execution_log: Path, folder: Path, tmp_path: Path
@@ -87,7 +87,7 @@ class TestFullDisk:
         eventually(lambda: starts(execution_log) == 4)
 
         with filled(folder) if folder.is_mount() else limited([0, worker.pid]):
-            said = worker.log.count("\n")
+            lines_before = worker.log.count("\n")
             with pytest.raises(StoreUnavailable, match="disk is full"):
                 for _ in range(1_000):
                     app.named("until").enqueue("x" * 10_000)
@@ -96,7 +96,7 @@ class TestFullDisk:
             eventually(lambda: "disk is full" in worker.log)
             threading.Event().wait(4.0)
             assert worker.alive
-            assert worker.log.count("\n") - said < 50, worker.log
+            assert worker.log.count("\n") - lines_before < 50, worker.log
             assert "Traceback" not in worker.log
         eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in [*jobs, *waiting]), within=PATIENCE)
         assert account(app, [job.id for job in [*jobs, *waiting]], execution_log).repeated == {}

@@ -1,4 +1,4 @@
-"""Workers that are held up, by the system or by their own bodies, keep their jobs as long as they can be heard of."""
+"""Workers that the system or their own tasks stall keep their jobs for as long as their heartbeats arrive."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def fifo(tmp_path: Path) -> Path:
     return path
 
 
-def live_on(app: Rota, leases: int) -> None:
+def wait_for_leases(app: Rota, leases: int) -> None:
     """Wait until all workers that are there have renewed their leases for so many leases."""
     before = {worker.id: worker.lease_until for worker in app.workers()}
     goal = int(leases * LEASE * SECOND)
@@ -70,14 +70,14 @@ def test_a_worker_that_wakes_after_its_lease_changes_nothing_and_goes_on(
 
 
 @pytest.mark.timeout(300)
-def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
+def test_a_job_that_lasts_many_leases_runs_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
     """In a thread and on an event loop."""
     go = tmp_path / "go"
     jobs = [app.named(task).enqueue(str(go)) for task in ("until", "auntil") * 2]
     for _ in range(2):
         fleet.worker(lease=LEASE)
     eventually(lambda: starts(execution_log) == 4 and len(app.workers()) == 2)
-    live_on(app, leases=2)
+    wait_for_leases(app, leases=2)
     go.touch()
     for job in jobs:
         assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -86,7 +86,7 @@ def test_a_task_function_of_many_leases_runs_once(app: Rota, fleet: Fleet, execu
 
 
 @pytest.mark.timeout(300)
-def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_then_does_not_count(
+def test_a_task_function_that_holds_the_gil_may_lose_its_lease_and_then_its_outcome_is_ignored(
     app: Rota, fleet: Fleet, execution_log: Path, fifo: Path
 ) -> None:
     job = app.named("hog").enqueue(str(fifo))
@@ -94,7 +94,7 @@ def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_th
     eventually(lambda: starts(execution_log) == 1)
     second = fleet.worker(lease=LEASE)
     eventually(lambda: starts(execution_log) == 2)
-    live_on(app, leases=1)  # three of the first worker's
+    wait_for_leases(app, leases=1)  # three of the first worker's
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     eventually(lambda: ends(execution_log) == starts(execution_log) == 2)
@@ -107,14 +107,14 @@ def test_a_task_function_that_lets_no_other_thread_run_may_lose_its_lease_and_th
 
 
 @pytest.mark.timeout(300)
-def test_an_isolated_task_function_that_lets_no_other_thread_run_keeps_its_lease(
+def test_an_isolated_task_function_that_holds_the_gil_keeps_its_lease(
     app: Rota, fleet: Fleet, execution_log: Path, fifo: Path
 ) -> None:
     job = app.named("hog_isolated_until").enqueue(str(fifo))
     for _ in range(2):
         fleet.worker(lease=LEASE)
     eventually(lambda: starts(execution_log) == 1 and len(app.workers()) == 2)
-    live_on(app, leases=2)
+    wait_for_leases(app, leases=2)
     fifo.open("w").close()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert account(app, [job.id], execution_log).starts == 1

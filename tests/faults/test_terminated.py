@@ -1,4 +1,4 @@
-"""SIGTERM at any moment: the worker ends with status 0, and every job is run, handed back, or taken back after one lease."""
+"""SIGTERM at any moment: the worker exits with status 0, and every job is run, released, or rescued after one lease."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_jobs_that_end_within_the_shutdown_timeout_are_recorded(
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_second_signal_releases_at_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
+def test_a_second_signal_releases_the_jobs_at_once(app: Rota, fleet: Fleet, execution_log: Path, tmp_path: Path) -> None:
     job = app.named("until").enqueue(str(tmp_path / "never"))
     worker = fleet.worker(shutdown_timeout=10 * PATIENCE)
     eventually(lambda: starts(execution_log) == 1)
@@ -127,7 +127,7 @@ def test_a_signal_to_the_whole_group_does_not_kill_isolated_task_functions(
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) -> None:
+def test_a_job_due_in_an_hour_does_not_delay_the_shutdown(app: Rota, fleet: Fleet) -> None:
     job = app.named("quick").using(delay=3600).enqueue()
     worker = fleet.worker()
     eventually(lambda: app.workers())
@@ -138,7 +138,7 @@ def test_a_job_due_in_an_hour_does_not_keep_a_worker(app: Rota, fleet: Fleet) ->
 
 @pytest.mark.timeout(300)
 @pytest.mark.slow
-def test_a_signal_while_the_commit_of_a_claim_is_on_its_way_loses_nothing(
+def test_a_signal_during_the_commit_of_a_claim_loses_no_job(
     postgres_server: PostgresServer, tmp_path: Path, execution_log: Path
 ) -> None:
     """The commits of claims wait for this test, by a trigger that is deferred to them."""

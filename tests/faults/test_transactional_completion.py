@@ -1,4 +1,4 @@
-"""Effects and the state of jobs that are finished with them agree, whenever their workers are killed."""
+"""A job that finishes in a transaction agrees with that transaction's effects, whenever its worker is killed."""
 
 from __future__ import annotations
 
@@ -50,11 +50,11 @@ def test_transfers_under_kills_are_each_made_once(app: Rota, url: str, fleet: Fl
 
     def is_done(deaths: int) -> bool:
         """Replace dead workers, and return whether so many have died and every transfer is made."""
-        for place, worker in enumerate(workers):
+        for index, worker in enumerate(workers):
             if not worker.alive:
                 dead.append(worker)
                 rescue(app, worker)
-                workers[place] = start(fleet)
+                workers[index] = start(fleet)
         return len(dead) >= deaths and made() == len(jobs)
 
     for point in (*POINTS, *[""] * FROM_OUTSIDE):

@@ -1,4 +1,4 @@
-"""Workers that were frozen while their jobs were moved to another store wake, and there is nothing left for them to do."""
+"""A worker that was frozen while its jobs were moved to another store runs nothing when it wakes."""
 
 from __future__ import annotations
 

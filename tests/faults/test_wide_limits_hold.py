@@ -24,7 +24,7 @@ from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
-PLACES = 400
+PERMITS = 400
 WORKERS = 3
 FAULTS = ("cut", "kill", "cut all", "freeze", "cut", "kill")
 Attempt = tuple[str, int]
@@ -46,7 +46,7 @@ def app(url: str) -> Iterator[Rota]:
 
 def start(fleet: Fleet, number: int, lease: float = 60) -> Program:
     """The first has the slots for all slow jobs that may run at once; the others have few."""
-    served = {"queues": ["slow"], "concurrency": PLACES} if number == 0 else {"queues": ["default"], "concurrency": 60}
+    served = {"queues": ["slow"], "concurrency": PERMITS} if number == 0 else {"queues": ["default"], "concurrency": 60}
     return fleet.program("fault_wide_limit", json.dumps({"lease": lease, "poll": 0.5} | served))
 
 
@@ -77,9 +77,9 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
                 cut(postgres_server, [chance.choice(connections(postgres_server) or [0])])
             case "cut all":
                 cut(postgres_server, connections(postgres_server))
-    while (most := most_of_all(app, fleet, ids, killed)) <= PLACES * 3 // 4:
+    while (most := most_of_all(app, fleet, ids, killed)) <= PERMITS * 3 // 4:
         ids += [job.id for job in app.named("slow").using(queue="slow", max_attempts=50).enqueue_many([()] * 600)]
-    assert most <= PLACES
+    assert most <= PERMITS
 
 
 class TestOtherStores:
@@ -105,7 +105,7 @@ class TestOtherStores:
                 rescue(app, workers[victim])
                 workers[victim] = start(fleet, victim)
                 eventually(lambda: unfinished(app) < 200, within=60)
-            assert most_of_all(app, fleet, ids, killed) <= PLACES
+            assert most_of_all(app, fleet, ids, killed) <= PERMITS
 
 
 def unfinished(app: Rota) -> int:
@@ -132,7 +132,7 @@ def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, i
 
 def connections(server: PostgresServer) -> list[int]:
     """The server's processes that work for the workers."""
-    return sorted(pid for pid, said in server.backends().items() if " rota: " in said)
+    return sorted(pid for pid, activity in server.backends().items() if " rota: " in activity)
 
 
 def cut(server: PostgresServer, pids: Sequence[int]) -> None:
@@ -146,11 +146,11 @@ def lost(app: Rota, ids: Sequence[str]) -> dict[Attempt, int]:
     return {(id, note.claim): note.ended_at for id in again for note in app.store.attempts(id)}
 
 
-def most_at_once(told: Sequence[Line], killed: dict[int, int], lost: dict[Attempt, int]) -> int:
+def most_at_once(entries: Sequence[Line], killed: dict[int, int], lost: dict[Attempt, int]) -> int:
     """The largest number of bodies that ran at the same moment: each until it or its process ended, or its lease was taken."""
-    ends = {(line.job, line.claim): line.wall for line in told if line.word == "end"}
+    ends = {(line.job, line.claim): line.wall for line in entries if line.word == "end"}
     moments: list[tuple[int, int]] = []
-    for line in told:
+    for line in entries:
         attempt = (line.job, line.claim)
         until = min(known[key] for known, key in ((ends, attempt), (killed, line.pid), (lost, attempt)) if key in known)
         if line.word == "start" and until > line.wall:

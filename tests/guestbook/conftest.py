@@ -41,8 +41,8 @@ class Site:
 
     def __init__(self, database: str, mail: str, sink: Sink | None = None, **settings: Any) -> None:
         self.clock = Clock()
-        told = {"database": database, "mail": mail, "url": URL, "secret": "a secret of tests", "clock": self.clock} | settings
-        self.book = Guestbook.of(Settings(**told))
+        values = {"database": database, "mail": mail, "url": URL, "secret": "a secret of tests", "clock": self.clock} | settings
+        self.book = Guestbook.of(Settings(**values))
         self.web = create_app(self.book)
         self._sink = sink
 
@@ -87,14 +87,14 @@ class Visitor:
 
     def send(self, path: str, on: str | None = None, **fields: str) -> TestResponse:
         """Send the form of the page `on`, or of the same path, and follow where that leads."""
-        answer = self.client.post(path, data=fields | self.hidden(on or path))
-        return self.client.get(answer.location) if answer.status_code == 303 else answer
+        response = self.client.post(path, data=fields | self.hidden(on or path))
+        return self.client.get(response.location) if response.status_code == 303 else response
 
 
-def shown(answer: TestResponse) -> str:
-    """What a page says, without its markup."""
-    main = re.search(r"<main.*</main>", answer.text, re.DOTALL)
-    return " ".join(html.unescape(re.sub(r"<[^>]+>", " ", main[0] if main else answer.text)).split())
+def shown(response: TestResponse) -> str:
+    """Return a page's text without its markup."""
+    main = re.search(r"<main.*</main>", response.text, re.DOTALL)
+    return " ".join(html.unescape(re.sub(r"<[^>]+>", " ", main[0] if main else response.text)).split())
 
 
 def path_in(letter: EmailMessage, word: str = "") -> str:
@@ -130,13 +130,13 @@ def sink() -> Iterator[Sink]:
 
 @pytest.fixture
 def make_site(tmp_path: Path, sqlite_tables: Path, sink: Sink) -> Iterator[MakeSite]:
-    """Makes sites, on the same SQLite file and mail server where nothing else is said."""
+    """A factory for sites, which by default share one SQLite file and mail server."""
     copyfile(sqlite_tables, tmp_path / "guestbook.db")
     with ExitStack() as made:
 
         def make(**settings: Any) -> Site:
-            told = {"database": f"sqlite:///{tmp_path / 'guestbook.db'}", "mail": sink.url(), "sink": sink} | settings
-            site = Site(**told)
+            values = {"database": f"sqlite:///{tmp_path / 'guestbook.db'}", "mail": sink.url(), "sink": sink} | settings
+            site = Site(**values)
             made.callback(site.book.close)
             return site
 

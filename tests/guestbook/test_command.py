@@ -1,4 +1,4 @@
-"""The one command: a server with a worker beside it, which loses no letter however it ends."""
+"""The guestbook's command: a server with an embedded worker, which loses no mail however it exits."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from urllib.request import HTTPCookieProcessor, build_opener
 import pytest
 
 from examples.guestbook.settings import asked
-from mail.sinks import odd
+from mail.sinks import scripted_server
 from rota.mail import read_folder
 from support import warm
 from support.workers import eventually
@@ -57,7 +57,7 @@ def serving(folder: Path, *options: str, command: str = "module") -> Iterator[tu
 
 
 def sign_up(address: str) -> str:
-    """Sign up as a browser would, and answer the page that comes of it."""
+    """Sign up as a browser would, and return the resulting page."""
     browser = build_opener(HTTPCookieProcessor(CookieJar()))
     token = re.search(r'name="csrf_token" type="hidden" value="([^"]+)"', browser.open(f"{address}/sign-up").read().decode())
     assert token is not None
@@ -65,7 +65,7 @@ def sign_up(address: str) -> str:
 
 
 @pytest.mark.parametrize("command", COMMANDS)
-def test_one_command_serves_and_sends(tmp_path: Path, command: str) -> None:
+def test_one_command_serves_pages_and_sends_mail(tmp_path: Path, command: str) -> None:
     with serving(tmp_path, command=command) as (process, address):
         assert "Look into your mail" in sign_up(address)
         [letter] = eventually(lambda: read_folder(tmp_path / "guestbook-outbox"))
@@ -77,7 +77,7 @@ def test_one_command_serves_and_sends(tmp_path: Path, command: str) -> None:
 
 
 def test_a_message_outlives_a_process_that_is_killed_while_the_mail_server_is_down(tmp_path: Path) -> None:
-    with odd({"greeting": ["450 not now"] * 2}) as server:
+    with scripted_server({"greeting": ["450 not now"] * 2}) as server:
         with serving(tmp_path, "--smtp", server.url) as (process, address):
             assert "Look into your mail" in sign_up(address)
             eventually(lambda: "failed deliver on attempt 1: " in (tmp_path / "errors").read_text())
@@ -92,7 +92,7 @@ def test_a_message_outlives_a_process_that_is_killed_while_the_mail_server_is_do
 
 
 def test_a_bad_database_or_host_is_reported_in_one_line(tmp_path: Path) -> None:
-    for options, said in (
+    for options, message in (
         (["--database", "nonsense"], "guestbook: no store is known for 'nonsense'"),
         (["--host", "192.0.2.1"], "guestbook: nothing can listen on 192.0.2.1 port 0"),
     ):
@@ -100,7 +100,7 @@ def test_a_bad_database_or_host_is_reported_in_one_line(tmp_path: Path) -> None:
             [sys.executable, *COMMANDS["folder"], "--port", "0", *options], cwd=tmp_path, capture_output=True, text=True
         )
         assert (process.returncode, process.stderr.count("\n")) == (1, 1), process.stderr
-        assert process.stderr.startswith(said)
+        assert process.stderr.startswith(message)
 
 
 @pytest.mark.parametrize(
@@ -113,7 +113,7 @@ def test_a_bad_database_or_host_is_reported_in_one_line(tmp_path: Path) -> None:
         ("--form-limit", "0"),
     ],
 )
-def test_an_option_that_cannot_be_right_is_refused_before_anything_is_served(
+def test_an_invalid_option_is_refused_before_the_server_starts(
     options: tuple[str, str], capsys: pytest.CaptureFixture[str]
 ) -> None:
     with pytest.raises(SystemExit, match="2"):

@@ -1,4 +1,4 @@
-"""What strangers and forged requests are kept from."""
+"""The guestbook's protection against unauthorized and forged requests."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def at_the_start_of_a_window(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(conftest, "time", lambda: time.time() - behind)
 
 
-def test_no_form_does_anything_without_its_token(site: Site) -> None:
+def test_every_form_requires_its_csrf_token(site: Site) -> None:
     ada = site.ada()
     ada.send("/resets", email=ADA["email"])
     other = site.visitor()
@@ -41,7 +41,7 @@ def test_no_form_does_anything_without_its_token(site: Site) -> None:
     assert ada.client.get(unlock).status_code == 200
 
 
-def test_a_token_of_one_visitor_is_of_no_use_to_another(site: Site) -> None:
+def test_a_csrf_token_of_another_visitor_is_refused(site: Site) -> None:
     theirs = re.search(r'name="csrf_token" type="hidden" value="([^"]+)"', site.visitor().client.get("/sign-up").text)
     assert theirs is not None
     victim = site.visitor()
@@ -49,7 +49,7 @@ def test_a_token_of_one_visitor_is_of_no_use_to_another(site: Site) -> None:
     assert victim.client.post("/sign-up", data={**ADA, "csrf_token": theirs[1]}).status_code == 422
 
 
-def test_a_form_that_another_browser_repeats_does_not_sign_it_in(site: Site) -> None:
+def test_a_sign_in_form_replayed_by_another_browser_is_refused(site: Site) -> None:
     site.ada()
     ada, other = site.visitor(), site.visitor()
     form = ADA | ada.hidden("/sign-in")
@@ -57,24 +57,26 @@ def test_a_form_that_another_browser_repeats_does_not_sign_it_in(site: Site) -> 
     assert [each.client.post("/sign-in", data=form).status_code for each in (ada, other)] == [303, 422]
 
 
-def answers(visitor: Visitor, email: str) -> list[tuple[int, str]]:
-    """What each form that anybody may send says of an address."""
+def form_responses(visitor: Visitor, email: str) -> list[tuple[int, str]]:
+    """Return the response of each public form for an address."""
     forms = {
         "/sign-up": {"name": "Somebody", "email": email, "password": "a password of theirs"},
         "/sign-in": {"email": email, "password": "not the right one"},
         "/resets": {"email": email},
     }
-    told = [visitor.send(path, **fields) for path, fields in forms.items()]
-    return [(answer.status_code, answer.text.replace(email, "…")) for answer in told]
+    responses = [visitor.send(path, **fields) for path, fields in forms.items()]
+    return [(response.status_code, response.text.replace(email, "…")) for response in responses]
 
 
-def without_tokens(told: list[tuple[int, str]]) -> list[tuple[int, str]]:
-    return [(code, re.sub(r'type="hidden" value="[^"]+"', "", text)) for code, text in told]
+def without_tokens(responses: list[tuple[int, str]]) -> list[tuple[int, str]]:
+    return [(code, re.sub(r'type="hidden" value="[^"]+"', "", text)) for code, text in responses]
 
 
 def test_no_response_reveals_an_account(site: Site) -> None:
     site.ada()
-    assert without_tokens(answers(site.visitor(), ADA["email"])) == without_tokens(answers(site.visitor(), "bo@example.org"))
+    assert without_tokens(form_responses(site.visitor(), ADA["email"])) == without_tokens(
+        form_responses(site.visitor(), "bo@example.org")
+    )
     to = [(letter["To"], letter["Subject"]) for letter in site.letters()[1:]]
     assert to == [
         ("ada@example.org", "You have an account already"),
@@ -87,21 +89,21 @@ def test_no_response_reveals_an_account(site: Site) -> None:
     assert len(site.letters()) == 5, "a stranger got a letter"
 
 
-def test_the_database_has_as_much_to_do_where_there_is_no_account(any_site: Site) -> None:
-    """So nothing can be told from the time: a link that is asked for is written in any case, and so is a wrong password."""
+def test_the_database_runs_the_same_statements_whether_or_not_the_account_exists(any_site: Site) -> None:
+    """Timing must reveal nothing: a link that is asked for is written in any case, and so is a wrong password."""
     any_site.ada()
     engine = any_site.book.database.reading().get_bind()
-    said: list[str] = []
+    statements: list[str] = []
 
     def listen(_connection: object, _cursor: object, statement: str, *_: object) -> None:
-        said.append(" ".join(statement.lower().replace("rollback to savepoint", "release savepoint").split()[:3]))
+        statements.append(" ".join(statement.lower().replace("rollback to savepoint", "release savepoint").split()[:3]))
 
     def asked(path: str, **fields: str) -> list[str]:
         visitor = any_site.visitor()
         visitor.send(path, **fields)  # what is old is removed by the first in a stretch of time
-        said.clear()
+        statements.clear()
         visitor.send(path, **fields)
-        return said.copy()
+        return statements.copy()
 
     event.listen(engine, "before_cursor_execute", listen)
     wrong = {"password": "a wrong one"}
@@ -112,13 +114,13 @@ def test_the_database_has_as_much_to_do_where_there_is_no_account(any_site: Site
     assert [each for each in known if not each.startswith("update accounts")] == unknown
     assert unknown.count("insert into form_uses") == 2
     for subject in ("Choose another password", "Choose another password", "Your account is locked", "Your account is locked"):
-        said.clear()
+        statements.clear()
         any_site.visitor().send("/sign-in", email=ADA["email"], **wrong)
-        assert [each for each in said if not each.startswith("update accounts")] == unknown
+        assert [each for each in statements if not each.startswith("update accounts")] == unknown
         assert any_site.letter()["Subject"] == subject
 
 
-def test_signing_up_again_changes_nothing_of_an_account(site: Site) -> None:
+def test_signing_up_again_does_not_change_an_account(site: Site) -> None:
     site.visitor().send("/sign-up", **ADA)
     site.visitor().send("/sign-up", **ADA | {"password": "a password of somebody"})
     first, again = (path_in(letter, "confirm") for letter in site.letters())
@@ -159,8 +161,8 @@ def test_links_lead_to_the_guestbook_whatever_host_a_request_names(site: Site) -
     assert links_in(text_of(letter), "confirm")
     assert "evil" not in text_of(letter) + text_of(letter, "html")
     for path in ("/sign-up//", "/resets//x/edit", "//evil.example/sign-up", "/sign-up/"):
-        answer = visitor.client.get("/", environ_overrides={"PATH_INFO": path})
-        assert (answer.status_code, answer.headers.get("Location", "")) == (404, ""), path
+        response = visitor.client.get("/", environ_overrides={"PATH_INFO": path})
+        assert (response.status_code, response.headers.get("Location", "")) == (404, ""), path
 
 
 def test_names_and_entries_are_escaped_as_text(site: Site) -> None:
@@ -190,21 +192,21 @@ WRONG = [
     ("password", "x" * 201, "It takes 10 to 200 characters"),
     ("password", "ADA@example.org", "not your address"),
 ]
-"""Fields of the form to sign up, what is wrong for them, and what is said about it."""
+"""Fields of the sign-up form, each with an invalid value and the expected error message."""
 
 
 def test_invalid_input_is_reported_at_its_field(site: Site) -> None:
     visitor = site.visitor()
-    for field, value, said in WRONG:
-        answer = visitor.send("/sign-up", **ADA | {field: value})
-        error = re.search(rf'id="{field}-error"[^>]*>([^<]*)<', answer.text)
+    for field, value, message in WRONG:
+        response = visitor.send("/sign-up", **ADA | {field: value})
+        error = re.search(rf'id="{field}-error"[^>]*>([^<]*)<', response.text)
         assert error is not None, (field, value)
-        assert (answer.status_code, said in error[1]) == (422, True), error[1]
-        assert re.search(rf'aria-describedby="[^"]*{field}-error"[^>]*aria-invalid="true"', answer.text)
+        assert (response.status_code, message in error[1]) == (422, True), error[1]
+        assert re.search(rf'aria-describedby="[^"]*{field}-error"[^>]*aria-invalid="true"', response.text)
     assert site.letters() == []
 
 
-def test_the_cookie_is_for_this_site_alone(site: Site, make_site: MakeSite) -> None:
+def test_the_cookie_is_http_only_same_site_and_secure_over_https(site: Site, make_site: MakeSite) -> None:
     [plain] = site.visitor().client.get("/sign-up").headers.getlist("Set-Cookie")
     assert all(word in plain for word in ("HttpOnly", "SameSite=Lax", "Path=/"))
     secure = make_site(url="https://guestbook.example").visitor().client.get("/sign-up", base_url="https://guestbook.example")
@@ -218,16 +220,16 @@ def test_pages_run_no_scripts_and_have_their_styles_in_a_file(site: Site) -> Non
     ada = site.ada()
     pages = ["/", "/sign-up", "/sign-up/sent", "/sign-in", "/resets", "/resets/sent", "/nowhere"]
     for each in pages:
-        answer = ada.client.get(each)
-        policy = answer.headers["Content-Security-Policy"]
+        response = ada.client.get(each)
+        policy = response.headers["Content-Security-Policy"]
         assert "default-src 'none'" in policy
         assert "unsafe" not in policy
-        assert answer.headers["Cache-Control"] == "no-store"
-        assert answer.headers["X-Content-Type-Options"] == "nosniff"
-        assert not re.search(r"<script|<style| style=| on\w+=", answer.text)
+        assert response.headers["Cache-Control"] == "no-store"
+        assert response.headers["X-Content-Type-Options"] == "nosniff"
+        assert not re.search(r"<script|<style| style=| on\w+=", response.text)
 
 
-def test_forms_are_limited_over_all_processes(make_site: MakeSite) -> None:
+def test_the_rate_limit_of_forms_is_shared_by_all_processes(make_site: MakeSite) -> None:
     one, other = make_site(form_limit=3), make_site(form_limit=3)
     for site in (one, other, one):
         assert site.visitor("192.0.2.7").send("/sign-in", email="x@example.org", password="x").status_code == 422
@@ -238,7 +240,7 @@ def test_forms_are_limited_over_all_processes(make_site: MakeSite) -> None:
     assert one.visitor("192.0.2.7").send("/sign-in", email="x@example.org", password="x").status_code == 422
 
 
-def test_a_network_of_ipv6_is_one_visitor(make_site: MakeSite) -> None:
+def test_an_ipv6_network_counts_as_one_visitor(make_site: MakeSite) -> None:
     site = make_site(form_limit=1)
     for address, status in (
         ("2001:db8::1", 422),
@@ -250,13 +252,13 @@ def test_a_network_of_ipv6_is_one_visitor(make_site: MakeSite) -> None:
     assert site.visitor("192.0.2.1").send("/sign-in", email="x@example.org", password="x").status_code == 429
 
 
-def test_nobody_can_have_more_than_a_few_messages_sent_to_an_address(site: Site) -> None:
+def test_reset_mails_to_one_address_are_rate_limited(site: Site) -> None:
     for email in (ADA["email"], "nobody@example.org"):
         codes = [site.visitor(f"192.0.2.{number}").send("/resets", email=email).status_code for number in range(7)]
         assert codes == 5 * [200] + 2 * [429]
 
 
-def test_nor_by_the_user_who_signed_up_with_it(site: Site) -> None:
+def test_confirmation_mails_to_one_address_are_rate_limited(site: Site) -> None:
     site.visitor().send("/sign-up", **ADA)
     stranger = site.visitor()
     stranger.send("/sign-in", email=ADA["email"], password=ADA["password"])
@@ -268,9 +270,9 @@ def test_a_database_that_is_unavailable_is_reported_on_a_page(site: Site) -> Non
     with site.book.database.writing() as session, session.begin():
         session.execute(text("alter table accounts rename to elsewhere"))
     site.web.logger.disabled = True
-    answer = ada.client.get("/")
-    assert answer.status_code == 500
-    assert "nothing of it was kept" in shown(answer)
+    response = ada.client.get("/")
+    assert response.status_code == 500
+    assert "nothing of it was kept" in shown(response)
 
 
 def test_an_oversized_entry_is_refused(site: Site) -> None:

@@ -1,4 +1,4 @@
-"""A letter goes out if its request succeeds, and no request waits for the mail server."""
+"""A mail is sent if its request succeeds, and no request waits for the mail server."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from flask import Response, request
 from sqlalchemy import event, select
 
 from examples.guestbook.models import Account
-from mail.sinks import HANG, Odd, Sink, odd
+from mail.sinks import HANG, ScriptedServer, Sink, scripted_server
 from rota import State
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -22,7 +22,7 @@ pytestmark = pytest.mark.slow
 
 
 @pytest.mark.parametrize("times", [1, 2], ids=["once", "and its error page fails too"])
-def test_a_request_that_fails_keeps_nothing_and_sends_nothing(any_site: Site, times: int) -> None:
+def test_a_failed_request_stores_and_sends_nothing(any_site: Site, times: int) -> None:
     failures: list[RuntimeError] = []
 
     @any_site.web.after_request
@@ -41,7 +41,7 @@ def test_a_request_that_fails_keeps_nothing_and_sends_nothing(any_site: Site, ti
     assert [letter["Subject"] for letter in any_site.letters()] == ["Confirm your address"], "the account had been kept"
 
 
-def test_a_request_that_cannot_be_committed_reports_nothing_of_success(any_site: Site) -> None:
+def test_a_request_whose_commit_fails_does_not_report_success(any_site: Site) -> None:
     ada = any_site.ada()
     ada.see("/")
     commits: list[str] = []
@@ -53,25 +53,25 @@ def test_a_request_that_cannot_be_committed_reports_nothing_of_success(any_site:
 
     any_site.web.logger.disabled = True
     event.listen(any_site.book.database.reading().get_bind(), "commit", fail)
-    answer = ada.send("/", text="Lost")
+    response = ada.send("/", text="Lost")
     page = ada.see("/")
     assert commits == ["GET", "POST", "POST", "GET"]
-    assert (answer.status_code, "is in the guestbook" in answer.text) == (500, False)
+    assert (response.status_code, "is in the guestbook" in response.text) == (500, False)
     assert ("is in the guestbook" in page, "Lost" in page, "Write in it" in page) == (False, False, True)
 
 
-def test_a_message_that_cannot_be_sent_is_refused_and_so_is_what_asked_for_it(any_site: Site) -> None:
+def test_an_unsendable_message_fails_its_request(any_site: Site) -> None:
     """Its address is right for the form, and no header could hold it."""
     visitor = any_site.visitor()
     for path, fields in (("/sign-up", ADA), ("/resets", {})):
-        answer = visitor.send(path, **fields | {"email": "=?utf-8?q?x?=@example.org"})
-        assert (answer.status_code, "No letter can go there" in shown(answer)) == (422, True)
+        response = visitor.send(path, **fields | {"email": "=?utf-8?q?x?=@example.org"})
+        assert (response.status_code, "No letter can go there" in shown(response)) == (422, True)
     assert any_site.letters() == []
     with any_site.book.database.reading() as session:
         assert session.scalars(select(Account)).all() == []
 
 
-def test_a_message_is_a_row_of_the_request_and_is_gone_once_it_was_sent(any_site: Site) -> None:
+def test_a_message_is_stored_as_a_job_and_deleted_once_it_is_sent(any_site: Site) -> None:
     any_site.visitor().send("/sign-up", **ADA)
     [job] = any_site.book.jobs.jobs()
     assert (job.task, job.queue, job.status) == ("deliver", "mail", State.QUEUED)
@@ -80,12 +80,12 @@ def test_a_message_is_a_row_of_the_request_and_is_gone_once_it_was_sent(any_site
 
 
 @pytest.fixture
-def hanging() -> Iterator[Odd]:
-    with odd({"greeting": [HANG]}) as server:
+def hanging() -> Iterator[ScriptedServer]:
+    with scripted_server({"greeting": [HANG]}) as server:
         yield server
 
 
-def test_sign_up_returns_while_the_mail_server_hangs(make_site: MakeSite, hanging: Odd) -> None:
+def test_sign_up_returns_while_the_mail_server_hangs(make_site: MakeSite, hanging: ScriptedServer) -> None:
     site = make_site(mail=hanging.url)
     with site.book.jobs.beside(queues=["mail"], concurrency=1, shutdown_timeout=0.1):
         visitor = site.visitor()
@@ -95,9 +95,7 @@ def test_sign_up_returns_while_the_mail_server_hangs(make_site: MakeSite, hangin
         assert (hanging.open, hanging.letters) == (1, []), "the first letter is still on its way"
 
 
-def test_messages_that_no_worker_sent_go_out_when_the_guestbook_is_there_again(
-    make_site: MakeSite, sink: Sink, tmp_path: Path
-) -> None:
+def test_unsent_messages_are_sent_after_the_guestbook_restarts(make_site: MakeSite, sink: Sink, tmp_path: Path) -> None:
     before = make_site()
     before.visitor().send("/sign-up", **ADA)
     before.book.close()

@@ -1,4 +1,4 @@
-"""What people come for: signing up, writing, a password that was forgotten, and an account that is locked."""
+"""The guestbook's user flows: signing up, writing, resetting a password and unlocking an account."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ pytestmark = pytest.mark.slow
 NEW = "a quite different one"
 
 
-def test_somebody_signs_up_confirms_their_address_and_writes(any_site: Site) -> None:
+def test_a_user_signs_up_confirms_their_address_and_writes_an_entry(any_site: Site) -> None:
     ada = any_site.visitor()
     assert "Look into your mail" in shown(ada.send("/sign-up", **ADA))
     letter = any_site.letter()
@@ -89,7 +89,7 @@ def test_signing_out_ends_the_session(site: Site) -> None:
     assert "Welcome, Ada" in shown(ada.send("/sign-in", email=" ADA@Example.org ", password=ADA["password"]))
 
 
-def test_a_copy_of_a_cookie_is_worth_nothing_after_its_owner_has_signed_out(site: Site) -> None:
+def test_a_copied_cookie_is_invalid_after_its_owner_signs_out(site: Site) -> None:
     ada, thief = site.ada(), site.visitor()
     name = ada.client.application.config["SESSION_COOKIE_NAME"]
     copied = ada.client.get_cookie(name)
@@ -113,7 +113,7 @@ def test_a_forgotten_password_is_replaced_through_a_link_that_works_once(any_sit
     assert "Sign up" in elsewhere.see("/"), "a session goes on with a password that was replaced"
 
 
-def test_the_links_of_two_requests_end_with_the_first_that_is_used(site: Site) -> None:
+def test_using_one_reset_link_invalidates_the_other(site: Site) -> None:
     site.ada()
     visitor = site.visitor()
     for _ in range(2):
@@ -136,7 +136,7 @@ def test_too_many_wrong_passwords_lock_an_account_until_its_owner_unlocks_it(any
     assert ada.client.get(path_in(letter, "unlock")).status_code == 410
 
 
-def test_a_right_password_forgets_the_wrong_ones_before_it(site: Site) -> None:
+def test_a_correct_password_resets_the_count_of_failed_attempts(site: Site) -> None:
     site.ada()
     visitor = site.visitor()
     for _ in range(2):
@@ -146,7 +146,7 @@ def test_a_right_password_forgets_the_wrong_ones_before_it(site: Site) -> None:
     assert [letter["Subject"] for letter in site.letters()] == ["Confirm your address"]
 
 
-def test_another_password_unlocks_the_account_too(site: Site) -> None:
+def test_a_password_reset_unlocks_the_account(site: Site) -> None:
     site.ada()
     visitor = site.visitor()
     for _ in range(TRIES):
@@ -156,7 +156,7 @@ def test_another_password_unlocks_the_account_too(site: Site) -> None:
     assert "Welcome, Ada" in shown(visitor.send("/sign-in", email=ADA["email"], password=NEW))
 
 
-def test_a_password_reset_ends_the_links_of_every_kind(site: Site) -> None:
+def test_a_password_reset_invalidates_links_of_every_kind(site: Site) -> None:
     ada = site.visitor()
     ada.send("/sign-up", **ADA)
     for _ in range(TRIES):
@@ -168,7 +168,7 @@ def test_a_password_reset_ends_the_links_of_every_kind(site: Site) -> None:
     assert [ada.client.get(link).status_code for link in links] == [410, 410, 410]
 
 
-def test_a_link_works_for_as_long_as_its_message_reports(site: Site) -> None:
+def test_a_link_expires_after_the_time_stated_in_its_message(site: Site) -> None:
     site.visitor().send("/sign-up", **ADA)
     site.visitor().send("/resets", email=ADA["email"])
     confirm, reset = (path_in(letter) for letter in site.letters())
@@ -211,19 +211,19 @@ def test_without_a_mail_server_the_outbox_shows_the_messages(make_site: MakeSite
 @pytest.mark.parametrize(
     "url", ["https://guestbook.example", "http://0.0.0.0:3000", "http://127.0.0.1.evil.example", "http://[::]"]
 )
-def test_a_guestbook_that_others_find_shows_no_messages(make_site: MakeSite, tmp_path: Path, url: str) -> None:
+def test_a_public_guestbook_has_no_outbox_page(make_site: MakeSite, tmp_path: Path, url: str) -> None:
     visitor = make_site(mail=f"file:{tmp_path}/outbox", url=url).visitor()
     assert visitor.client.get("/outbox").status_code == visitor.client.get("/outbox/0").status_code == 404
     assert "Outbox" not in visitor.client.get("/").text
 
 
 @pytest.mark.parametrize("url", ["http://localhost:3000", "http://[::1]:3000", "http://127.8.0.1"])
-def test_one_on_the_own_computer_does(make_site: MakeSite, tmp_path: Path, url: str) -> None:
+def test_a_guestbook_on_loopback_has_an_outbox_page(make_site: MakeSite, tmp_path: Path, url: str) -> None:
     visitor = make_site(mail=f"file:{tmp_path}/outbox", url=url).visitor()
     assert "No letter yet" in visitor.see("/outbox")
 
 
-def test_a_message_reads_well_in_text_and_in_html(site: Site) -> None:
+def test_messages_are_well_formed_in_text_and_html(site: Site) -> None:
     visitor = site.visitor()
     site.ada()
     visitor.send("/sign-up", **ADA)

@@ -1,4 +1,4 @@
-"""Who may do what through the HTTP API."""
+"""Authorization in the HTTP API."""
 
 import asyncio
 
@@ -126,7 +126,7 @@ def test_another_origin_must_be_named(headers, status):
 
 
 @pytest.mark.parametrize("authorize", [lambda _: True, lambda _: Grant("ada", actions=["all"]), lambda _: 1 / 0])
-def test_a_broken_authorize_admits_nobody(authorize):
+def test_a_broken_authorize_function_fails_the_request_with_500(authorize):
     with Rota("memory://") as app:
         response = TestClient(Api(app, authorize=authorize)).get("/v1/jobs")
     assert (response.status_code, response.headers["content-type"]) == (500, "application/problem+json")

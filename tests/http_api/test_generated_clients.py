@@ -66,7 +66,7 @@ def run(folder, *command):
     assert done.returncode == 0, done.stdout + done.stderr
 
 
-def test_python(url, tmp_path):
+def test_a_generated_python_client_works(url, tmp_path):
     python = tmp_path / "venv" / "bin" / "python"
     run(tmp_path, *UV, "venv", "--python", sys.executable, "venv")
     run(tmp_path, *UV, "pip", "install", "--python", python, "openapi-python-client==0.29.1")
@@ -76,7 +76,7 @@ def test_python(url, tmp_path):
     run(tmp_path, python, "-c", PYTHON, url)
 
 
-def test_typescript(url, tmp_path):
+def test_a_generated_typescript_client_works(url, tmp_path):
     (tmp_path / "package.json").write_text('{"type": "module"}')
     (tmp_path / "use.ts").write_text(TYPESCRIPT)
     run(tmp_path, "npm", "install", "--no-audit", "--ignore-scripts", "openapi-typescript@7", "openapi-fetch@0", "typescript@5")

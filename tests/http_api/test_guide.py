@@ -111,7 +111,7 @@ def test_the_command_needs_a_token(token):
     assert "ROTA_API_TOKEN" in str(result.exception)
 
 
-def test_wsgi_refuses_what_it_would_misread():
+def test_wsgi_refuses_a_chunked_body_and_tolerates_non_ascii_urls():
     with Rota("memory://") as app:
         job, client = app.send("order"), Client(Api(app, authorize=lambda _: Grant("ada")).wsgi)
         chunked = client.post(f"/v1/jobs/{job.id}/signals/paid", headers={"Transfer-Encoding": "chunked"}, buffered=True)

@@ -67,7 +67,7 @@ def test_a_link_shows_no_arguments_or_errors(memory, client):
     assert responses[-1].json()["detail"] == "the job has already finished"
 
 
-def test_a_provider_sends_its_body(memory, client, ask):
+def test_a_providers_post_body_becomes_the_signals_value(memory, client, ask):
     job = ask.enqueue("private")
     link = Links(NEW).signal(job, "a/b c")
     assert client.get(link).status_code == 405

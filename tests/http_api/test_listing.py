@@ -1,4 +1,4 @@
-"""The pages of a user's own jobs have each of them once, wherever other jobs lie between them."""
+"""Paging lists each of a user's own jobs once, however other jobs are interleaved."""
 
 import random
 

@@ -69,7 +69,7 @@ def test_cancel_and_retry_are_audited_and_refused_as_by_the_commands(app):
     assert (wrong.status_code, wrong.headers["allow"], job.refresh().status) == (405, "POST", "succeeded")
 
 
-def test_queues_and_health_are_those_of_the_commands(app):
+def test_the_queues_and_health_routes_return_queues_and_problems(app):
     app.send("mail")
     client = client_of(app)
     assert [queue["name"] for queue in client.get("/v1/queues").json()["queues"]] == ["default"]

@@ -32,7 +32,7 @@ class Caller:
         return self.client.post("/v1/tasks/quote/jobs", json={"args": ["mine"], "options": options})
 
 
-def test_every_option_and_field_has_a_decision(quote):
+def test_every_option_and_job_field_is_classified_for_scoping(quote):
     assert sorted(OPTIONS) == sorted(CallOptions.__struct_fields__)
     fields = quote.enqueue("a").to_dict()
     assert sorted([*SHOWN_TO_ALL, *SHOWN_TO_SENDER, *SHOWN_TO_READER]) == sorted(JOB["properties"]) == sorted(fields)
@@ -69,7 +69,7 @@ def test_a_sequence_and_a_fairness_key_are_the_users_own(app, quote):
 @pytest.mark.parametrize(
     ("terms", "status"), [({}, 422), ({"actions": ["enqueue", "read"]}, 201), ({"shared": ["after"]}, 201)]
 )
-def test_after_takes_own_jobs_and_those_that_the_grant_opens(app, quote, terms, status):
+def test_after_accepts_own_jobs_and_those_that_the_grant_allows(app, quote, terms, status):
     caller, others = Caller(app, **terms), [quote.enqueue("private").id, Caller(app, "other").post().json()["id"]]
     assert [caller.post(after=id).status_code for id in others] == [status] * 2
     assert caller.post(after=caller.post().json()["id"]).status_code == 201
@@ -96,7 +96,7 @@ def test_cancelling_does_not_show_another_job(app, quote):
     assert (shown.json()["status"], "private" in shown.text, "secret" in shown.text) == ("cancelled", False, False)
 
 
-def test_a_list_finds_the_callers_key_and_the_apps(app, quote):
+def test_a_list_by_key_finds_the_callers_job_and_the_apps_job(app, quote):
     caller = Caller(app, actions=["enqueue", "list"])
     ids = [quote.using(key="k").enqueue("a").id, caller.post(key="k").json()["id"]]
     Caller(app, "other").post(key="k")
@@ -201,7 +201,7 @@ def test_own_confines_every_route_to_the_users_jobs(app, quote):
     assert owner(app, "acme", tasks=["other"]).client.get("/v1/jobs").json()["jobs"] == []
 
 
-def test_pages_of_own_jobs_have_each_once(app, quote):
+def test_paging_lists_each_own_job_once(app, quote):
     acme, bakery = owner(app, "acme"), owner(app, "bakery")
     ids = [caller.post().json()["id"] for caller in [acme, bakery] * 3]
     first = acme.client.get("/v1/jobs?limit=2").json()

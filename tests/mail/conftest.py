@@ -36,8 +36,8 @@ def mailer(app: Rota) -> Iterator[MakeMailer]:
     made: list[Mailer] = []
 
     def make(url: str, **options: Any) -> Mailer:
-        told = {"sender": "shop@example.org", "timeout": PATIENCE, "total_timeout": PATIENCE} | options
-        made.append(Mailer(told.pop("app", app), url, **told))
+        settings = {"sender": "shop@example.org", "timeout": PATIENCE, "total_timeout": PATIENCE} | options
+        made.append(Mailer(settings.pop("app", app), url, **settings))
         return made[-1]
 
     yield make
@@ -82,5 +82,5 @@ def cafile(authority: trustme.CA, tmp_path_factory: pytest.TempPathFactory) -> P
 
 
 def letter(to: str | list[str] = "ada@example.org", **fields: Any) -> EmailMessage:
-    """A message that nothing is wrong with, or only what is told."""
+    """Return a valid message, with the given fields overridden."""
     return compose(**({"to": to, "subject": "Welcome", "text": "Good to have you."} | fields))

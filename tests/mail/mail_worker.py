@@ -1,4 +1,4 @@
-"""A worker that sends mail, to be killed: it is told its store and its mail server."""
+"""A mail worker for tests to kill. Its store and mail server are given by the test."""
 
 import sys
 

@@ -1,4 +1,4 @@
-"""Mail servers for tests: a real one that keeps what it is given, and one that misbehaves where it is told to."""
+"""Mail servers for tests: a real one that keeps its messages, and one that misbehaves as scripted."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ class Sink:
         if "authenticator" in options:
             options.setdefault("auth_require_tls", False)
         context = {"ssl_context": tls} if from_the_start else {"tls_context": tls}
-        told = {"port": free_port(), "ready_timeout": 10.0} | context | options
-        self._controller = _Controller(self, hostname="127.0.0.1", **told)
+        settings = {"port": free_port(), "ready_timeout": 10.0} | context | options
+        self._controller = _Controller(self, hostname="127.0.0.1", **settings)
         self._controller.start()
         self.port: int = self._controller.port
 
@@ -89,22 +89,22 @@ class Taken:
 
 
 @dataclass
-class Odd:
-    """A mail server that does at each step as `script` says: an answer, `HANG`, `DROP` or `DRIP`, or else what is right.
+class ScriptedServer:
+    """A mail server that follows `script` at each step: a reply, `HANG`, `DROP` or `DRIP`, or else the normal reply.
 
     The steps are `greeting`, the commands' first words, and `content`. A list has one entry for each time that the step comes,
-    and `None` in it stands for what is right. Recipients may have answers of their own, by address.
+    and `None` in it stands for the normal reply. `recipients` scripts the reply for each address.
     """
 
     script: dict[str, Any] = field(default_factory=dict)
     recipients: dict[str, Any] = field(default_factory=dict)
-    most: int = 1_000
-    """How many connections it takes at once; others hear 421."""
+    max_connections: int = 1_000
+    """The limit of concurrent connections. Further ones get 421."""
     extensions: tuple[str, ...] = ("8BITMIME", "SMTPUTF8")
     reads_letters: bool = True
     hangs_up_after_data: bool = False
     hold: threading.Event | None = None
-    """Where set, the answer to a letter waits for it."""
+    """If set, the reply to a message waits for this event."""
 
     def __post_init__(self) -> None:
         self.letters: list[Taken] = []
@@ -112,9 +112,9 @@ class Odd:
         self.connections = 0
         self.open = 0
         self.highest = 0
-        self.turned_away = 0
+        self.refused_connections = 0
         self.holding = threading.Semaphore(0)
-        """Released each time that a letter has arrived and its answer is held."""
+        """Released each time that a message has arrived and its reply is held."""
         self._ended = threading.Event()
         self._lock = threading.Lock()
         self._clients: set[socket.socket] = set()
@@ -152,9 +152,9 @@ class Odd:
         with self._lock:
             self.connections += 1
             self.open += 1
-            welcome = self.open <= self.most
+            welcome = self.open <= self.max_connections
             self.highest = max(self.highest, self.open) if welcome else self.highest
-            self.turned_away += not welcome
+            self.refused_connections += not welcome
         try:
             if welcome:
                 self._talk(client)
@@ -163,7 +163,7 @@ class Odd:
         except (OSError, EOFError):
             pass
         finally:
-            # Told after the close, a client could have begun another connection that was counted beside this one.
+            # Decrement before the close, or the client's next connection could be counted together with this one.
             with self._lock:
                 self.open -= 1
             client.close()
@@ -171,7 +171,7 @@ class Odd:
 
     def _talk(self, client: socket.socket) -> None:
         lines = client.makefile("rb")
-        self._answer(client, "greeting", "220 odd")
+        self._reply(client, "greeting", "220 odd")
         sender, recipients = "", list[str]()
         while line := lines.readline():
             command = line.decode("utf-8", "replace").strip()
@@ -179,17 +179,17 @@ class Odd:
             word = command.split()[0].upper()
             match word:
                 case "EHLO":
-                    self._answer(
+                    self._reply(
                         client, word, "\r\n".join([*(f"250-{each}" for each in self.extensions), "250 HELP"]), "250-odd"
                     )
                 case "MAIL":
                     sender, recipients = _address(command), []
-                    self._answer(client, word, "250 ok")
+                    self._reply(client, word, "250 ok")
                 case "RCPT":
-                    if self._answer(client, word, "250 ok", also=self.recipients.get(_address(command))):
+                    if self._reply(client, word, "250 ok", also=self.recipients.get(_address(command))):
                         recipients.append(_address(command))
                 case "DATA":
-                    right = self._answer(client, word, "354 go on")
+                    right = self._reply(client, word, "354 go on")
                     if self.hangs_up_after_data:
                         return
                     if right:
@@ -200,14 +200,14 @@ class Odd:
                             self.holding.release()
                             self.hold.wait()
                         taken = Taken(sender, tuple(recipients), content)
-                        self._answer(client, "content", "250 taken", first_do=lambda taken=taken: self.letters.append(taken))
+                        self._reply(client, "content", "250 taken", first_do=lambda taken=taken: self.letters.append(taken))
                 case "QUIT":
                     client.sendall(b"221 bye\r\n")
                     return
                 case _:
-                    self._answer(client, word, "250 ok")
+                    self._reply(client, word, "250 ok")
 
-    def _answer(
+    def _reply(
         self,
         client: socket.socket,
         step: str,
@@ -216,12 +216,12 @@ class Odd:
         also: Any = None,
         first_do: Callable[[], None] = lambda: None,
     ) -> bool:
-        """Do what the script says, and answer whether that was what is right; `first_do` is done before that is said."""
-        told = also if also is not None else self.script.get(step)
-        if isinstance(told, list):
+        """Follow the script, and return whether the normal reply was sent. `first_do` is called before a normal reply."""
+        scripted_reply = also if also is not None else self.script.get(step)
+        if isinstance(scripted_reply, list):
             with self._lock:
-                told = told.pop(0) if told else None
-        match told:
+                scripted_reply = scripted_reply.pop(0) if scripted_reply else None
+        match scripted_reply:
             case None:
                 first_do()
                 client.sendall("".join(f"{each}\r\n" for each in (first, right) if each).encode())
@@ -236,8 +236,8 @@ class Odd:
                     client.sendall(b"2")
                 raise EOFError
             case _:
-                client.sendall(f"{told}\r\n".encode())
-                if str(told).startswith("421"):
+                client.sendall(f"{scripted_reply}\r\n".encode())
+                if str(scripted_reply).startswith("421"):
                     raise EOFError
                 return False
 
@@ -256,8 +256,8 @@ def _content(lines: Any) -> bytes:
 
 
 @contextmanager
-def odd(script: dict[str, Any] | None = None, **options: Any) -> Iterator[Odd]:
-    server = Odd(script or {}, **options)
+def scripted_server(script: dict[str, Any] | None = None, **options: Any) -> Iterator[ScriptedServer]:
+    server = ScriptedServer(script or {}, **options)
     try:
         yield server
     finally:

@@ -13,7 +13,7 @@ from django.db import transaction
 from django.test.utils import override_settings
 from django.utils.log import AdminEmailHandler
 
-from mail.sinks import Odd, odd
+from mail.sinks import ScriptedServer, scripted_server
 from rota import ConfigError, Rota
 from rota.mail import Mailer, MessageRefused
 from rota.mail.django import EmailBackend
@@ -39,24 +39,24 @@ def settings(path: str | None = f"{__name__}.mailer", database: str | None = Non
 
 
 @pytest.fixture
-def server(tmp_path: Path) -> Iterator[Odd]:
+def server(tmp_path: Path) -> Iterator[ScriptedServer]:
     """A mail server, with Django set up to queue for it, its own database being the store's."""
     global mailer
     url = f"sqlite:///{tmp_path / 'shop.db'}"
-    with Rota(url) as app, odd() as server, django_alias(url, "default"), settings():
+    with Rota(url) as app, scripted_server() as server, django_alias(url, "default"), settings():
         app.migrate()
         mailer = Mailer(app, server.url, sender="shop@example.org")
         yield server
         mailer.close()
 
 
-def sent(server: Odd) -> list[str]:
+def sent(server: ScriptedServer) -> list[str]:
     """The recipients of the letters that arrived, once the queue is worked."""
     mailer._app.drain()
     return [" ".join(taken.recipients) for taken in server.letters]
 
 
-def test_mail_is_queued_with_the_transaction(server: Odd) -> None:
+def test_mail_is_queued_with_the_transaction(server: ScriptedServer) -> None:
     with transaction.atomic():
         assert mail.send_mail("Welcome", "Good to have you.", None, ["kept@example.org"]) == 1
         assert mailer._app.jobs() == []
@@ -66,7 +66,7 @@ def test_mail_is_queued_with_the_transaction(server: Odd) -> None:
     assert sent(server) == ["kept@example.org"]
 
 
-def test_all_that_djangos_messages_have_arrives(server: Odd) -> None:
+def test_every_part_of_a_django_message_arrives(server: ScriptedServer) -> None:
     message = mail.EmailMultiAlternatives(
         "Grüße", "Text ä", "Löwe <shop@example.org>", ["ada@example.org"], bcc=["bo@example.org"], cc=["cy@example.org"]
     )
@@ -84,7 +84,7 @@ def test_all_that_djangos_messages_have_arrives(server: Odd) -> None:
     assert max(len(line) for line in server.letters[0].content.split(b"\r\n")) <= 998
 
 
-def test_the_envelope_follows_django_whatever_the_headers_show(server: Odd) -> None:
+def test_the_envelope_follows_django_whatever_the_headers_show(server: ScriptedServer) -> None:
     mail.EmailMessage(
         "Welcome",
         "Hello",
@@ -101,7 +101,7 @@ def test_the_envelope_follows_django_whatever_the_headers_show(server: Odd) -> N
     assert b"eve@" not in taken.content
 
 
-def test_addresses_beyond_ascii_go_to_servers_that_know_them(server: Odd) -> None:
+def test_non_ascii_addresses_are_delivered(server: ScriptedServer) -> None:
     mail.EmailMessage("Welcome", "Hello", "Löwe <löwe@bücher.example>", ["Jürgen <jürgen@bücher.example>"]).send()
     assert sent(server) == ["jürgen@xn--bcher-kva.example"]
     [taken] = server.letters
@@ -109,13 +109,13 @@ def test_addresses_beyond_ascii_go_to_servers_that_know_them(server: Odd) -> Non
     assert "\r\nTo: =?utf-8?q?J=C3=BCrgen?= <jürgen@xn--bcher-kva.example>\r\n" in taken.content.decode()
 
 
-def test_a_line_break_in_bcc_is_refused(server: Odd) -> None:
+def test_a_line_break_in_bcc_is_refused(server: ScriptedServer) -> None:
     with pytest.raises(MessageRefused, match=r"Bcc: .* contains a line break"):
         mail.EmailMessage("Welcome", "Hello", to=["ada@example.org"], bcc=["bo\nX: y@example.org"]).send()
     assert sent(server) == []
 
 
-def test_a_refusal_raises_or_is_ignored_as_configured(server: Odd) -> None:
+def test_a_refusal_raises_or_is_ignored_as_configured(server: ScriptedServer) -> None:
     with pytest.raises(MessageRefused, match="recipients: 'nobody' is not a valid address"):
         mail.send_mail("Welcome", "Hello", None, ["nobody"])
     if not HAS_MAILERS:
@@ -124,7 +124,7 @@ def test_a_refusal_raises_or_is_ignored_as_configured(server: Odd) -> None:
     assert sent(server) == []
 
 
-def test_a_database_that_is_not_the_stores_is_waited_for(server: Odd, tmp_path: Path) -> None:
+def test_mail_is_queued_when_another_database_commits(server: ScriptedServer, tmp_path: Path) -> None:
     with django_alias(f"sqlite:///{tmp_path / 'other.db'}", "other"), settings(database="other"):
         with transaction.atomic("other"):
             mail.send_mail("Welcome", "Hello", None, ["ada@example.org"])
@@ -132,7 +132,7 @@ def test_a_database_that_is_not_the_stores_is_waited_for(server: Odd, tmp_path: 
         assert sent(server) == ["ada@example.org"]
 
 
-def test_without_a_database_it_is_queued_at_once(server: Odd) -> None:
+def test_without_a_database_mail_is_queued_immediately(server: ScriptedServer) -> None:
     from django.db import connections
 
     connections.databases["none"] = connections.configure_settings({"default": {}, "none": {}})["none"]
@@ -144,18 +144,20 @@ def test_without_a_database_it_is_queued_at_once(server: Odd) -> None:
     assert sent(server) == ["ada@example.org"]
 
 
-def test_settings_that_name_no_mailer_are_reported(server: Odd) -> None:
+def test_settings_that_name_no_mailer_are_reported(server: ScriptedServer) -> None:
     for path, words in ((None, "name no mailer"), (f"{__name__}.sent", "not Mailer")):
         with settings(path), pytest.raises(ConfigError, match=words):
             mail.send_mail("Welcome", "Hello", None, ["ada@example.org"])
 
 
-def test_a_message_may_be_empty(server: Odd) -> None:
+def test_a_message_may_be_empty(server: ScriptedServer) -> None:
     assert mail.send_mail("The subject says it all", "", None, ["ada@example.org"]) == 1
     assert sent(server) == ["ada@example.org"]
 
 
-def test_options_of_anymail_are_refused_unless_they_only_track(server: Odd, caplog: pytest.LogCaptureFixture) -> None:
+def test_options_of_anymail_are_refused_unless_they_only_track(
+    server: ScriptedServer, caplog: pytest.LogCaptureFixture
+) -> None:
     message = mail.EmailMessage("Welcome", "Good to have you.", None, ["ada@example.org"])
     message.template_id, message.merge_data = "welcome", {"ada@example.org": {"name": "Ada"}}
     with pytest.raises(MessageRefused, match="without its template_id, merge_data"):
@@ -165,7 +167,7 @@ def test_options_of_anymail_are_refused_unless_they_only_track(server: Odd, capl
     assert (message.send(), "without its tags" in caplog.text) == (1, True)
 
 
-def test_error_mails_about_refused_mails_end(server: Odd) -> None:
+def test_admin_mails_about_refused_mails_do_not_loop(server: ScriptedServer) -> None:
     server.script["content"] = "554 rejected as spam"
     logging.getLogger().addHandler(handler := AdminEmailHandler())
     try:

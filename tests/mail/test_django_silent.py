@@ -97,7 +97,7 @@ def mailing_admins(logger: logging.Logger) -> Iterator[None]:
 
 
 @pytest.mark.parametrize("situation", SITUATIONS)
-def test_the_flag_decides_whether_an_error_is_raised(
+def test_fail_silently_decides_whether_an_error_is_logged_or_raised(
     shop: Rota, situation: Situation, caplog: pytest.LogCaptureFixture
 ) -> None:
     assert situation(send) == 0

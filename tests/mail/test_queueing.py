@@ -1,4 +1,4 @@
-"""Letters that are queued: with the caller's transaction, beside a program, and whatever becomes of the worker."""
+"""Queued mail: in the caller's transaction, with an embedded worker, and when the worker is killed."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ import pytest
 from msgspec.structs import replace
 
 from mail.conftest import MakeMailer, letter
-from mail.sinks import HANG, odd
+from mail.sinks import HANG, scripted_server
 from rota import ConfigError, Rota, State
 from rota.mail import Mailer, MessageRefused, read_folder
 from rota.mail.transports.url import Server, parse_transport_url
@@ -25,7 +25,7 @@ from support.workers import eventually, working
 
 
 def test_a_message_goes_out_if_the_transaction_is_committed(tmp_path: Path, mailer: MakeMailer) -> None:
-    with Rota(f"sqlite:///{tmp_path / 'shop.db'}") as app, odd() as server:
+    with Rota(f"sqlite:///{tmp_path / 'shop.db'}") as app, scripted_server() as server:
         mine = mailer(server.url, app=app)
         app.migrate()
         shop = sqlite3.connect(tmp_path / "shop.db")
@@ -39,7 +39,7 @@ def test_a_message_goes_out_if_the_transaction_is_committed(tmp_path: Path, mail
         assert [taken.recipients[0] for taken in server.letters] == ["kept@example.org"]
 
 
-def test_a_message_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, mailer: MakeMailer) -> None:
+def test_a_message_from_a_coroutine_follows_its_transaction(tmp_path: Path, mailer: MakeMailer) -> None:
     async def sign_up(shop: Mailer, path: Path) -> None:
         async with aiosqlite.connect(path) as connection:
             await shop.adeliver_later(letter("kept@example.org"), connection=connection)
@@ -48,7 +48,7 @@ def test_a_message_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, mail
                 await shop.adeliver_later(letter("lost@example.org"))
             await connection.rollback()
 
-    with Rota(f"sqlite:///{tmp_path / 'shop.db'}") as app, odd() as server:
+    with Rota(f"sqlite:///{tmp_path / 'shop.db'}") as app, scripted_server() as server:
         app.migrate()
         asyncio.run(sign_up(mailer(server.url, app=app), tmp_path / "shop.db"))
         app.drain()
@@ -56,14 +56,14 @@ def test_a_message_of_a_coroutine_goes_with_its_transaction(tmp_path: Path, mail
 
 
 def test_an_embedded_worker_waits_for_a_server_that_is_down(mailer: MakeMailer) -> None:
-    with Rota("memory://") as app, odd({"greeting": ["421 down"]}) as server, app.beside(queues=["mail"]):
+    with Rota("memory://") as app, scripted_server({"greeting": ["421 down"]}) as server, app.beside(queues=["mail"]):
         job = mailer(server.url, app=app).deliver_later(letter()).wait(timeout=30)
         assert (job.status, job.attempt, len(server.letters)) == (State.SUCCEEDED, 1, 1)
 
 
 @pytest.mark.slow
 def test_messages_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer: MakeMailer) -> None:
-    with odd() as server:
+    with scripted_server() as server:
         mine = mailer(server.url)
         for number in range(20):
             mine.deliver_later(letter(f"{number}@example.org"))
@@ -74,9 +74,9 @@ def test_messages_leave_in_the_order_in_which_they_were_queued(app: Rota, mailer
 
 @pytest.mark.slow
 def test_a_worker_that_is_killed_in_the_middle_loses_no_message(tmp_path: Path, mailer: MakeMailer) -> None:
-    """One letter is on its way in, the other has arrived and is not answered: that one may come twice, and be recognised."""
+    """One message is in transit, and the other has arrived without a reply. That one may arrive twice, with the same id."""
     url = f"sqlite:///{tmp_path / 'jobs.db'}"
-    with Rota(url) as app, odd({"DATA": [HANG]}, hold=threading.Event()) as server:
+    with Rota(url) as app, scripted_server({"DATA": [HANG]}, hold=threading.Event()) as server:
         mine = mailer(server.url, app=app)
         first, second = (mine.deliver_later(letter(f"{name}@example.org")) for name in ("ada", "bo"))
         worker = warm.Popen([sys.executable, str(Path(__file__).with_name("mail_worker.py")), url, server.url])
@@ -100,13 +100,13 @@ def test_a_worker_that_is_killed_in_the_middle_loses_no_message(tmp_path: Path, 
 
 
 def test_eager_mode_sends_at_once(mailer: MakeMailer) -> None:
-    with Rota("memory://", eager=True) as app, odd() as server:
+    with Rota("memory://", eager=True) as app, scripted_server() as server:
         job = mailer(server.url, app=app).deliver_later(letter())
         assert job.result().accepted == ("ada@example.org",)
 
 
 def test_an_app_has_a_mailer_for_each_name(app: Rota, mailer: MakeMailer) -> None:
-    with odd() as one, odd() as two:
+    with scripted_server() as one, scripted_server() as two:
         mailer(one.url).deliver_later(letter())
         mailer(two.url, name="newsletter", queue="bulk").deliver_later(letter())
         with pytest.raises(ConfigError, match="already has a task named deliver"):
@@ -135,7 +135,7 @@ def test_an_app_has_a_mailer_for_each_name(app: Rota, mailer: MakeMailer) -> Non
         ("file://host/mail", "three slashes"),
     ],
 )
-def test_a_url_that_cannot_be_right_is_refused_and_shows_no_password(app: Rota, url: str | None, words: str) -> None:
+def test_an_invalid_url_is_refused_without_showing_its_password(app: Rota, url: str | None, words: str) -> None:
     with pytest.raises(ConfigError, match=words) as refused:
         Mailer(app, url)
     assert "sec" not in str(refused.value)
@@ -157,19 +157,19 @@ def test_a_url_that_cannot_be_right_is_refused_and_shows_no_password(app: Rota, 
     ],
     ids=str,
 )
-def test_an_option_that_cannot_be_right_is_refused(app: Rota, option: dict[str, object]) -> None:
+def test_an_invalid_option_is_refused(app: Rota, option: dict[str, object]) -> None:
     with pytest.raises(ConfigError):
         Mailer(app, "console:", **option)  # type: ignore[arg-type]
 
 
-def test_a_password_shows_nowhere_where_variables_are_shown() -> None:
-    place = parse_transport_url("smtp://shop:sesame@smtp.example.com?cafile=/etc/hosts")
-    assert isinstance(place, Server)
-    assert place.password == "sesame"
-    assert "sesame" not in f"{place} {place!r} {list(place.__rich_repr__())}"
+def test_the_password_is_hidden_in_every_repr() -> None:
+    server = parse_transport_url("smtp://shop:sesame@smtp.example.com?cafile=/etc/hosts")
+    assert isinstance(server, Server)
+    assert server.password == "sesame"
+    assert "sesame" not in f"{server} {server!r} {list(server.__rich_repr__())}"
 
 
-def test_the_environment_reports_where_mail_goes(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_mail_url_comes_from_the_environment(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("ROTA_MAIL_URL", "smtp://shop:sesame@smtp.example.com")
     assert repr(Mailer(app)) == "<Mailer deliver to smtp.example.com:587>"
 
@@ -188,35 +188,33 @@ def test_a_folder_has_each_message_as_a_file_in_order(app: Rota, tmp_path: Path,
     assert read_folder(tmp_path / "none yet") == []
 
 
-def test_a_folder_that_cannot_be_written_to_is_tried_again(app: Rota, tmp_path: Path, mailer: MakeMailer) -> None:
+def test_delivery_to_an_unwritable_folder_is_retried(app: Rota, tmp_path: Path, mailer: MakeMailer) -> None:
     (tmp_path / "file").touch()
     mailer(f"file://{tmp_path}/file/mail").deliver_later(letter())
     assert "cannot be written to" in str(app.run_one())
 
 
-def test_the_console_shows_a_message_as_people_read_it(capsys: pytest.CaptureFixture[str], mailer: MakeMailer) -> None:
+def test_the_console_shows_a_decoded_message(capsys: pytest.CaptureFixture[str], mailer: MakeMailer) -> None:
     link = f"https://example.org/confirm?token={'x' * 200}"
     text = f"Grüße!\n{link}\n\x1b[2J"
     mailer("console:").deliver(letter(subject="Grüße", text=text, bcc="bo@example.org", attachments=[("ä.txt", b"x")]))
-    said = capsys.readouterr().out
-    assert "Subject: Grüße\n" in said
-    assert f"\nGrüße!\n{link}\n" in said
-    assert "\x1b" not in said
-    assert "(recipients: ada@example.org, bo@example.org)" in said
-    assert "(attached: ä.txt, text/plain)" in said
+    output = capsys.readouterr().out
+    assert "Subject: Grüße\n" in output
+    assert f"\nGrüße!\n{link}\n" in output
+    assert "\x1b" not in output
+    assert "(recipients: ada@example.org, bo@example.org)" in output
+    assert "(attached: ä.txt, text/plain)" in output
 
 
-def test_the_console_shows_messages_of_charsets_that_python_has_not(
-    capsys: pytest.CaptureFixture[str], mailer: MakeMailer
-) -> None:
+def test_the_console_shows_a_message_with_an_unknown_charset(capsys: pytest.CaptureFixture[str], mailer: MakeMailer) -> None:
     message = letter(text="Good to have you.")
     message.set_param("charset", "x-foreign")
     mailer("console:").deliver(message)
     assert "\nGood to have you.\n" in capsys.readouterr().out
 
 
-def test_a_message_that_is_signed_as_it_will_go_over_the_wire_goes_so(app: Rota, mailer: MakeMailer) -> None:
-    with odd() as server:
+def test_a_signed_message_is_sent_byte_for_byte(app: Rota, mailer: MakeMailer) -> None:
+    with scripted_server() as server:
         mine = mailer(server.url)
         made = mine.letter(letter(subject="Grüße " * 30, text=".\n..\nGrüße"))
         signature = b"DKIM-Signature: v=1; h=from:to:subject;\r\n b=" + sha256(made.wire()).hexdigest().encode() + b"\r\n"
@@ -225,8 +223,8 @@ def test_a_message_that_is_signed_as_it_will_go_over_the_wire_goes_so(app: Rota,
         assert [taken.content for taken in server.letters] == [signature + made.wire()]
 
 
-def test_a_message_of_ones_own_making_ends_its_last_line(mailer: MakeMailer) -> None:
-    with odd() as server:
+def test_a_missing_final_line_break_is_added(mailer: MakeMailer) -> None:
+    with scripted_server() as server:
         mine = mailer(server.url)
         made = mine.letter(letter())
         mine.deliver(replace(made, content=made.content.rstrip("\n")))
@@ -234,7 +232,7 @@ def test_a_message_of_ones_own_making_ends_its_last_line(mailer: MakeMailer) -> 
 
 
 def test_a_checked_letter_is_delivered_unchanged(app: Rota, mailer: MakeMailer) -> None:
-    with odd() as server:
+    with scripted_server() as server:
         mine = mailer(server.url)
         made = mine.letter(letter())
         mine.deliver(made)
@@ -263,8 +261,8 @@ try:
 except DriverMissing as error:
     print(error)
 """
-    said = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
-    assert said == "mail needs email-validator: pip install 'rota[mail]'\n"
+    output = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stdout
+    assert output == "mail needs email-validator: pip install 'rota[mail]'\n"
 
 
 @pytest.mark.slow

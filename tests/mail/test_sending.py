@@ -1,4 +1,4 @@
-"""What arrives at a mail server is what was given: over TLS and with a password too, and each line as mail has it."""
+"""Messages arrive at a mail server intact and with valid lines, also over TLS and with a password."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from mail.conftest import MakeMailer, letter
-from mail.sinks import Sink, odd, passwords, sink
+from mail.sinks import Sink, passwords, scripted_server, sink
 from rota import Rota, State
 from rota.mail import DeliveryFailed, DeliveryPutOff, NotDelivered, compose
 
@@ -31,7 +31,7 @@ def arrived(server: Sink) -> EmailMessage:
     return email.message_from_string(content.decode(), policy=policy.default)
 
 
-def test_all_that_a_message_can_have_arrives(mailer: MakeMailer) -> None:
+def test_every_part_of_a_message_arrives(mailer: MakeMailer) -> None:
     text = "Grüße!\n.\n..two dots\nFrom here on\n" + "a long line " * 200 + "\n"
     page = "<p>" + "ä" * 50_000 + "</p>\n"
     message = compose(
@@ -71,8 +71,8 @@ def test_all_that_a_message_can_have_arrives(mailer: MakeMailer) -> None:
     assert files == {"Übersicht 2026.pdf": bytes(range(256)) * 40, "notes.txt": b"x" * 3_000}
 
 
-def test_the_queued_message_arrives_as_it_was_queued_however_often(app: Rota, mailer: MakeMailer) -> None:
-    with odd({"content": ["451 later", None]}) as server:
+def test_a_retried_message_arrives_exactly_as_it_was_queued(app: Rota, mailer: MakeMailer) -> None:
+    with scripted_server({"content": ["451 later", None]}) as server:
         mailer = mailer(server.url)
         job = mailer.deliver_later(letter(subject="Grüße", bcc="bo@example.org"))
         stored = mailer.task.signature.decode(job.row.args)[1]["message"]
@@ -87,20 +87,20 @@ def test_the_queued_message_arrives_as_it_was_queued_however_often(app: Rota, ma
     assert stored.subject == "Grüße"
 
 
-def test_starttls_is_the_default_and_goes_with_a_password(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
+def test_starttls_works_with_a_password(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
     with sink(tls, require_starttls=True, **AUTH) as server:
         mailer(server.url(f"?tls=starttls&cafile={cafile}", user=USER, host="localhost")).deliver(letter())
         assert server.users == [b"shop"]
 
 
-def test_implicit_tls_goes_with_a_password(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
+def test_implicit_tls_works_with_a_password(mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path) -> None:
     with sink(tls, from_the_start=True, **AUTH) as server:
         mailer(server.url(f"?cafile={cafile}", scheme="smtps", user=USER, host="localhost")).deliver(letter())
         assert server.users == [b"shop"]
 
 
 @pytest.mark.parametrize("host", ["localhost", "127.0.0.1"], ids=["of nobody we trust", "for another name"])
-def test_a_certificate_that_is_not_right_gets_no_message(
+def test_a_server_with_an_untrusted_certificate_gets_no_message(
     mailer: MakeMailer, tls: ssl.SSLContext, cafile: Path, host: str
 ) -> None:
     options = "?tls=starttls" if host == "localhost" else f"?tls=starttls&cafile={cafile}"
@@ -111,27 +111,27 @@ def test_a_certificate_that_is_not_right_gets_no_message(
 
 
 def test_a_server_without_starttls_gets_no_message(mailer: MakeMailer) -> None:
-    with odd() as server:
+    with scripted_server() as server:
         with pytest.raises(DeliveryPutOff, match="does not offer STARTTLS"):
             mailer(f"{server.url}?tls=starttls").deliver(letter())
         assert not any(command.startswith("MAIL") for command in server.commands)
 
 
 def test_data_injected_before_tls_ends_the_connection(mailer: MakeMailer) -> None:
-    odd_one = odd({"STARTTLS": "220 go\r\n250 evil"}, extensions=("STARTTLS",))
+    odd_one = scripted_server({"STARTTLS": "220 go\r\n250 evil"}, extensions=("STARTTLS",))
     with odd_one as server, pytest.raises(DeliveryPutOff, match="unexpected data before the TLS handshake"):
         mailer(f"{server.url}?tls=starttls").deliver(letter())
 
 
 @pytest.mark.parametrize("without", ["PLAIN", "LOGIN"])
-def test_each_way_to_sign_in(mailer: MakeMailer, without: str) -> None:
+def test_plain_and_login_authentication_both_work(mailer: MakeMailer, without: str) -> None:
     with sink(auth_exclude_mechanism=[without], **AUTH) as server:
         mailer(server.url(user=USER)).deliver(letter())
         assert server.users == [b"shop"]
 
 
-def test_a_server_that_takes_no_password_gets_none(mailer: MakeMailer) -> None:
-    with odd() as server:
+def test_a_server_without_auth_gets_no_password(mailer: MakeMailer) -> None:
+    with scripted_server() as server:
         with pytest.raises(DeliveryPutOff, match="AUTH is not offered"):
             mailer(f"smtp://shop:sesame@127.0.0.1:{server.port}").deliver(letter())
         assert server.letters == []
@@ -149,34 +149,34 @@ def test_a_wrong_password_fails_with_the_servers_reply_and_is_not_shown(mailer: 
 @pytest.mark.parametrize("how", ["PLAIN", "LOGIN"])
 def test_a_server_that_echoes_commands_reveals_no_password(mailer: MakeMailer, how: str, code: str) -> None:
     whole, alone = b64encode(b"\0shop\0s3cret").decode(), b64encode(b"s3cret").decode()
-    said = f"{code} what is {whole.lower()}, {alone} or s3cret?"
-    script = {"AUTH": "334 go on" if how == "LOGIN" else said, alone.upper(): said}
+    reply = f"{code} what is {whole.lower()}, {alone} or s3cret?"
+    script = {"AUTH": "334 go on" if how == "LOGIN" else reply, alone.upper(): reply}
     shown = pytest.raises(NotDelivered, match=r"what is \*\*\*, \*\*\* or \*\*\*\?")
-    with odd(script, extensions=(f"AUTH {how}",)) as server, shown as failed:
+    with scripted_server(script, extensions=(f"AUTH {how}",)) as server, shown as failed:
         mailer(f"smtp://shop:s3cret@127.0.0.1:{server.port}").deliver(letter())
     assert "s3cret" not in f"{failed.value!r} {failed.value.__cause__!r}"
 
 
-def test_addresses_beyond_ascii_need_smtputf8(mailer: MakeMailer) -> None:
+def test_non_ascii_addresses_need_smtputf8(mailer: MakeMailer) -> None:
     message = letter("Jürgen <jürgen@bücher.example>")
     with sink(enable_SMTPUTF8=True) as server:
         mailer(server.url()).deliver(message)
         assert server.letters[0].rcpt_tos == ["jürgen@xn--bcher-kva.example"]
         got = arrived(server)
         assert got["To"].addresses[0].username == "jürgen"
-    with odd(extensions=("8BITMIME",)) as other, pytest.raises(DeliveryFailed, match="does not support SMTPUTF8"):
+    with scripted_server(extensions=("8BITMIME",)) as other, pytest.raises(DeliveryFailed, match="does not support SMTPUTF8"):
         mailer(other.url, name="other").deliver(message)
 
 
 def test_a_server_is_sent_no_extension_that_it_lacks(mailer: MakeMailer) -> None:
-    with odd(extensions=("SIZE 1000",)) as server:
+    with scripted_server(extensions=("SIZE 1000",)) as server:
         with pytest.raises(DeliveryFailed, match="size limit is 1,000 bytes"):
             mailer(server.url).deliver(letter(text="x\n" * 1_000))
         assert not any(command.startswith("MAIL") for command in server.commands)
 
 
 def test_coroutines_send_and_queue_too(app: Rota, mailer: MakeMailer) -> None:
-    with odd() as server:
+    with scripted_server() as server:
         mailer = mailer(server.url)
 
         async def both() -> State:

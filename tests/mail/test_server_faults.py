@@ -1,4 +1,4 @@
-"""Servers that refuse, put off, hang, drip or hang up, at each step of a delivery."""
+"""Servers that refuse, defer, hang, reply slowly or disconnect, at each step of a delivery."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from time import monotonic
 import pytest
 
 from mail.conftest import STEP, MakeMailer, SkipTime, letter
-from mail.sinks import DRIP, DROP, HANG, odd
+from mail.sinks import DRIP, DROP, HANG, scripted_server
 from rota import Rota, State
 from rota.mail import Delivery, DeliveryFailed, DeliveryPutOff, NotDelivered
 from rota.mail.transports.smtp_client import TimedSMTP
@@ -35,7 +35,7 @@ def url_to(port: int, step: str) -> str:
 
 @pytest.mark.parametrize("step", STEPS)
 def test_5xx_fails_at_once_with_the_servers_reply(app: Rota, mailer: MakeMailer, step: str) -> None:
-    with odd({step: "554 5.7.1 not you", "HELO": "554 5.7.1 not you"}, extensions=WITH_TLS + WITH_AUTH) as server:
+    with scripted_server({step: "554 5.7.1 not you", "HELO": "554 5.7.1 not you"}, extensions=WITH_TLS + WITH_AUTH) as server:
         job = mailer(url_to(server.port, step)).deliver_later(letter())
         [event] = app.drain()
     assert job.refresh().status is State.FAILED
@@ -45,8 +45,8 @@ def test_5xx_fails_at_once_with_the_servers_reply(app: Rota, mailer: MakeMailer,
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_4xx_is_tried_again_by_the_policy(app: Rota, mailer: MakeMailer, step: str) -> None:
-    with odd({step: ["451 4.3.0 not now"]}, extensions=WITH_AUTH if step != "STARTTLS" else WITH_TLS) as server:
+def test_4xx_is_retried_by_the_retry_policy(app: Rota, mailer: MakeMailer, step: str) -> None:
+    with scripted_server({step: ["451 4.3.0 not now"]}, extensions=WITH_AUTH if step != "STARTTLS" else WITH_TLS) as server:
         mine = mailer(url_to(server.port, step), max_attempts=2)
         job = mine.deliver_later(letter())
         assert "failed deliver on attempt 1: " in str(app.run_one())
@@ -60,9 +60,9 @@ def test_4xx_is_tried_again_by_the_policy(app: Rota, mailer: MakeMailer, step: s
 
 
 @pytest.mark.parametrize("step", STEPS)
-def test_421_counts_as_later_and_not_as_an_attempt(app: Rota, mailer: MakeMailer, step: str) -> None:
+def test_421_snoozes_the_job_without_using_an_attempt(app: Rota, mailer: MakeMailer, step: str) -> None:
     extensions = WITH_AUTH if step != "STARTTLS" else WITH_TLS
-    with odd({step: ["421 4.7.0 too many"]}, extensions=extensions) as server:
+    with scripted_server({step: ["421 4.7.0 too many"]}, extensions=extensions) as server:
         job = mailer(url_to(server.port, step), max_attempts=1).deliver_later(letter())
         assert str(app.run_one()).startswith("snoozed deliver for ")
         assert (job.refresh().status, job.attempt) == (State.SCHEDULED, 0)
@@ -75,11 +75,11 @@ def test_421_counts_as_later_and_not_as_an_attempt(app: Rota, mailer: MakeMailer
 
 @pytest.mark.parametrize("what", [HANG, DROP, DRIP])
 @pytest.mark.parametrize("step", STEPS)
-def test_a_server_that_falls_silent_is_left_in_time_and_tried_again(
+def test_a_server_that_hangs_drips_or_disconnects_defers_the_delivery(
     app: Rota, mailer: MakeMailer, step: str, what: str, skip_time: SkipTime
 ) -> None:
     extensions = WITH_AUTH if step != "STARTTLS" else WITH_TLS
-    with odd({step: [what]}, extensions=extensions) as server:
+    with scripted_server({step: [what]}, extensions=extensions) as server:
         mine = mailer(url_to(server.port, step), timeout=STEP, total_timeout=2 * STEP)
         skip_time(PHASES.get(step, step), (2 * STEP if step == "content" else STEP) - 0.15)
         with pytest.raises(
@@ -92,23 +92,26 @@ def test_a_server_that_falls_silent_is_left_in_time_and_tried_again(
         assert ("may have been delivered" in str(late.value)) == (step == "content")
 
 
-def test_a_hang_in_tls_ends_in_time(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_hung_tls_handshake_times_out(mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch) -> None:
     # Only the deadline of the handshake is computed in this module.
     monkeypatch.setattr("rota.mail.transports.smtp.monotonic", lambda: monotonic() - STEP + 0.2)
-    with odd({"STARTTLS": "220 go"}, extensions=WITH_TLS) as server, pytest.raises(DeliveryPutOff, match="STARTTLS"):
+    with (
+        scripted_server({"STARTTLS": "220 go"}, extensions=WITH_TLS) as server,
+        pytest.raises(DeliveryPutOff, match="STARTTLS"),
+    ):
         mailer(url_to(server.port, "STARTTLS"), timeout=STEP, total_timeout=STEP).deliver(letter())
 
 
-def test_a_server_that_reads_no_more_is_left_in_time(mailer: MakeMailer) -> None:
-    """It says that it takes the letter and then reads nothing of it, as one stuck on its disk."""
-    with odd(reads_letters=False) as server:
+def test_a_server_that_stops_reading_times_out(mailer: MakeMailer) -> None:
+    """The server accepts DATA and then reads nothing, like one that is blocked on its disk."""
+    with scripted_server(reads_letters=False) as server:
         mine = mailer(server.url, timeout=0.3, max_size=100_000_000)
         with pytest.raises(DeliveryPutOff, match="did not reply"):
             mine.deliver(letter(attachments=[("a.bin", bytes(6_000_000))]))
 
 
 def test_a_reply_before_a_disconnect_during_data_is_read(mailer: MakeMailer) -> None:
-    hasty = odd({"DATA": "354 go on\r\n552 too long for me"}, hangs_up_after_data=True)
+    hasty = scripted_server({"DATA": "354 go on\r\n552 too long for me"}, hangs_up_after_data=True)
     with hasty as server, pytest.raises(DeliveryFailed, match="552 too long for me"):
         mailer(server.url).deliver(letter(attachments=[("a.bin", bytes(6_000_000))]))
 
@@ -116,7 +119,7 @@ def test_a_reply_before_a_disconnect_during_data_is_read(mailer: MakeMailer) -> 
 def test_the_reply_to_a_message_may_take_longer_than_a_step(mailer: MakeMailer, skip_time: SkipTime) -> None:
     """Giving up on it early would send the letter twice."""
     skip_time(PHASES["content"], 1.5 * STEP)
-    with odd() as server:
+    with scripted_server() as server:
         assert mailer(server.url, timeout=STEP, total_timeout=2 * STEP).deliver(letter()).accepted
 
 
@@ -130,7 +133,7 @@ def test_many_unresponsive_addresses_share_one_timeout(mailer: MakeMailer, monke
         return connected
 
     monkeypatch.setattr(TimedSMTP, "_connect_first", patient_once_connected)
-    with odd() as server, socket.create_server(("127.0.0.1", 0), backlog=0) as full, ExitStack() as crowd:
+    with scripted_server() as server, socket.create_server(("127.0.0.1", 0), backlog=0) as full, ExitStack() as crowd:
         for _ in range(2):  # who wait to be let in, so that nobody else may
             waiting = crowd.enter_context(socket.socket())
             waiting.setblocking(False)
@@ -143,7 +146,7 @@ def test_many_unresponsive_addresses_share_one_timeout(mailer: MakeMailer, monke
         assert len(server.letters) == 1
 
 
-def test_a_port_where_nobody_listens_and_a_name_that_is_none(mailer: MakeMailer) -> None:
+def test_a_refused_connection_and_an_unknown_host_defer_the_delivery(mailer: MakeMailer) -> None:
     with socket.socket() as bound:
         bound.bind(("127.0.0.1", 0))
         with pytest.raises(DeliveryPutOff, match=r"refused \(the connection\)"):
@@ -152,9 +155,9 @@ def test_a_port_where_nobody_listens_and_a_name_that_is_none(mailer: MakeMailer)
         mailer("smtp://nowhere.invalid", name="other").deliver(letter())
 
 
-@pytest.mark.parametrize("answer", ["hello", "250-and\r\n250-so on\r\n" * 5_000 + "250 on", "", "999 what", "150 what"])
-def test_nonsense_is_put_off(mailer: MakeMailer, answer: str) -> None:
-    with odd({"MAIL": answer}) as server:
+@pytest.mark.parametrize("reply", ["hello", "250-and\r\n250-so on\r\n" * 5_000 + "250 on", "", "999 what", "150 what"])
+def test_a_malformed_reply_fails_the_delivery(mailer: MakeMailer, reply: str) -> None:
+    with scripted_server({"MAIL": reply}) as server:
         with pytest.raises(NotDelivered):
             mailer(server.url, timeout=0.5).deliver(letter())
         assert server.letters == []
@@ -164,7 +167,7 @@ THREE = ["ada@example.org", "bo@example.org", "cy@example.org"]
 
 
 def test_a_delivery_reports_accepted_refused_and_deferred_recipients(mailer: MakeMailer) -> None:
-    with odd(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}) as server:
+    with scripted_server(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}) as server:
         delivery = mailer(server.url).deliver(letter(THREE))
     assert delivery.accepted == ("ada@example.org",)
     assert delivery.refused == {"bo@example.org": "550 5.1.1 no Bo"}
@@ -176,12 +179,12 @@ def test_a_delivery_reports_accepted_refused_and_deferred_recipients(mailer: Mak
 
 def test_a_delivery_groups_recipients_with_the_same_reply() -> None:
     put_off = {f"{number}@example.org": "452 too many" for number in range(3)} | {"bo@example.org": "450 later"}
-    said = "deferred: 0@example.org, 1@example.org, 2@example.org (452 too many); deferred: bo@example.org (450 later)"
-    assert str(Delivery(message_id="<1@example.org>", put_off=put_off)) == said
+    message = "deferred: 0@example.org, 1@example.org, 2@example.org (452 too many); deferred: bo@example.org (450 later)"
+    assert str(Delivery(message_id="<1@example.org>", put_off=put_off)) == message
 
 
 def test_only_deferred_recipients_are_tried_again(app: Rota, mailer: MakeMailer) -> None:
-    with odd(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": ["450 4.2.1 later"]}) as server:
+    with scripted_server(recipients={"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": ["450 4.2.1 later"]}) as server:
         job = mailer(server.url).deliver_later(letter(THREE), queue="letters", priority=7, max_attempts=3)
         # The second of them is Bo's own job, which fails and stays to be seen.
         assert [str(event) for event in app.drain()] == [
@@ -200,7 +203,7 @@ def test_only_deferred_recipients_are_tried_again(app: Rota, mailer: MakeMailer)
 
 
 def test_a_deferred_recipient_gets_each_of_two_messages_that_share_a_message_id(app: Rota, mailer: MakeMailer) -> None:
-    with odd(recipients={"bo@example.org": ["450 later", "450 later"]}) as server:
+    with scripted_server(recipients={"bo@example.org": ["450 later", "450 later"]}) as server:
         mine = mailer(server.url)
         for subject in ("One", "Two"):
             mine.deliver_later(letter(THREE[:2], subject=subject, headers={"Message-ID": "<news@example.org>"}))
@@ -212,8 +215,8 @@ def test_a_deferred_recipient_gets_each_of_two_messages_that_share_a_message_id(
     assert len({taken.content for taken in server.letters}) == 2
 
 
-def test_nobody_accepted_and_not_for_one_reason(app: Rota, mailer: MakeMailer) -> None:
-    with odd(recipients={"ada@example.org": "550 no Ada", "bo@example.org": ["451 later"]}) as server:
+def test_refused_and_deferred_recipients_are_handled_separately_when_none_is_accepted(app: Rota, mailer: MakeMailer) -> None:
+    with scripted_server(recipients={"ada@example.org": "550 no Ada", "bo@example.org": ["451 later"]}) as server:
         mine = mailer(server.url)
         with pytest.raises(DeliveryPutOff, match=r"refused: ada.*deferred: bo") as late:
             mine.deliver(letter(THREE[:2]))
@@ -231,8 +234,8 @@ def test_nobody_accepted_and_not_for_one_reason(app: Rota, mailer: MakeMailer) -
 
 @pytest.mark.parametrize("data", ["554 no", "451 later"])
 def test_the_reply_to_data_concerns_only_accepted_recipients(mailer: MakeMailer, data: str) -> None:
-    answers = {"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}
-    with odd({"DATA": data}, recipients=answers) as server, pytest.raises(NotDelivered) as failed:
+    replies = {"bo@example.org": "550 5.1.1 no Bo", "cy@example.org": "450 4.2.1 later"}
+    with scripted_server({"DATA": data}, recipients=replies) as server, pytest.raises(NotDelivered) as failed:
         mailer(server.url).deliver(letter(THREE))
     delivery = failed.value.delivery
     assert delivery is not None
@@ -241,9 +244,9 @@ def test_the_reply_to_data_concerns_only_accepted_recipients(mailer: MakeMailer,
     assert (delivery.refused | delivery.put_off)["ada@example.org"] == data
 
 
-def test_one_odd_message_keeps_no_other_from_going_out(app: Rota, mailer: MakeMailer) -> None:
+def test_one_failing_message_does_not_block_the_others(app: Rota, mailer: MakeMailer) -> None:
     """The fifth of ten meets what nobody foresaw."""
-    with odd(recipients={"4@example.org": DROP}) as server:
+    with scripted_server(recipients={"4@example.org": DROP}) as server:
         mine = mailer(server.url, max_attempts=2)
         jobs = [mine.deliver_later(letter(f"{number}@example.org")) for number in range(10)]
         jobs.insert(4, mine.deliver_later(mine.letter(letter("x@example.org"))))
@@ -260,6 +263,6 @@ def test_one_odd_message_keeps_no_other_from_going_out(app: Rota, mailer: MakeMa
         assert broken.refresh().status is not State.SUCCEEDED
 
 
-def test_a_refusal_stands_though_the_connection_is_lost_after_it(mailer: MakeMailer) -> None:
-    with odd({"RSET": DROP, "RCPT": "550 no"}) as server, pytest.raises(DeliveryFailed, match="550 no"):
+def test_a_refusal_is_reported_although_the_connection_is_lost_after_it(mailer: MakeMailer) -> None:
+    with scripted_server({"RSET": DROP, "RCPT": "550 no"}) as server, pytest.raises(DeliveryFailed, match="550 no"):
         mailer(server.url).deliver(letter())

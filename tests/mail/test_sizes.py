@@ -8,7 +8,7 @@ from email import message_from_bytes, policy
 import pytest
 
 from mail.conftest import MakeMailer, letter
-from mail.sinks import odd
+from mail.sinks import scripted_server
 from rota import Rota
 from rota.mail import DeliveryPutOff, MessageRefused
 from support.apps import Clock
@@ -19,7 +19,7 @@ def test_lines_that_are_too_long_to_send_arrive_encoded(mailer: MakeMailer) -> N
     message = message_from_bytes(
         f"To: {'y' * 201} <ada@example.org>\nSubject: {word}\n\n{word}\n".encode(), policy=policy.default
     )
-    with odd() as server:
+    with scripted_server() as server:
         mailer(server.url).deliver(message)
     content = server.letters[0].content
     arrived = message_from_bytes(content, policy=policy.default)
@@ -35,14 +35,14 @@ def test_lines_that_are_too_long_to_send_arrive_encoded(mailer: MakeMailer) -> N
 def test_a_header_that_is_too_long_is_refused(mailer: MakeMailer, name: str, value: str, error: str) -> None:
     message = letter()
     message.set_raw(name, value)
-    with odd() as server, pytest.raises(MessageRefused, match=error):
+    with scripted_server() as server, pytest.raises(MessageRefused, match=error):
         mailer(server.url).deliver(message)
 
 
 def test_a_long_password_is_sent_on_a_line_of_its_own(mailer: MakeMailer) -> None:
     password = "s" * 400
     response = b64encode(f"\0shop\0{password}".encode()).decode()
-    with odd({"AUTH": "334 ", response.upper(): "235 welcome"}, extensions=("AUTH PLAIN",)) as server:
+    with scripted_server({"AUTH": "334 ", response.upper(): "235 welcome"}, extensions=("AUTH PLAIN",)) as server:
         mailer(f"smtp://shop:{password}@127.0.0.1:{server.port}").deliver(letter())
     assert (server.commands[1:3], len(server.letters)) == (["AUTH PLAIN", response.upper()], 1)
 
@@ -52,7 +52,10 @@ def test_a_long_reply_is_cut_and_an_endless_one_ends_the_delivery(
     mailer: MakeMailer, monkeypatch: pytest.MonkeyPatch, lines: int, error: str
 ) -> None:
     monkeypatch.setattr("rota.mail.transports.smtp_client._MAX_REPLY_BYTES", 1_000)
-    with odd({"MAIL": f"451-{'x' * 200}\r\n" * lines + "451 later"}) as server, pytest.raises(DeliveryPutOff, match=error):
+    with (
+        scripted_server({"MAIL": f"451-{'x' * 200}\r\n" * lines + "451 later"}) as server,
+        pytest.raises(DeliveryPutOff, match=error),
+    ):
         mailer(server.url).deliver(letter())
 
 
@@ -61,7 +64,7 @@ def test_a_server_that_stays_busy_uses_up_attempts_in_the_end(
 ) -> None:
     monkeypatch.setattr("rota.mail.mailer._MAX_BUSY_SNOOZES", 2)
     app.clock = clock = Clock()
-    with odd({"greeting": "421 busy"}) as server:
+    with scripted_server({"greeting": "421 busy"}) as server:
         job = mailer(server.url, max_attempts=1).deliver_later(letter())
         statuses = []
         for _ in range(3):

@@ -9,7 +9,7 @@ from email.headerregistry import Address, Group
 import pytest
 
 from mail.conftest import MakeMailer, letter
-from mail.sinks import odd, passwords, sink
+from mail.sinks import passwords, scripted_server, sink
 from rota import Rota, State
 from rota.mail import DeliveryFailed, DeliveryPutOff
 
@@ -29,14 +29,14 @@ def test_long_credentials_are_accepted(mailer: MakeMailer, excluded: str, user: 
 
 @pytest.mark.parametrize(("length", "line_length"), [(366, 507), (367, len("AUTH PLAIN"))])
 def test_auth_has_an_initial_response_only_if_it_fits(mailer: MakeMailer, length: int, line_length: int) -> None:
-    with odd({"AUTH": "535 no"}, extensions=("AUTH PLAIN",)) as server:
+    with scripted_server({"AUTH": "535 no"}, extensions=("AUTH PLAIN",)) as server:
         with pytest.raises(DeliveryFailed, match="535 no"):
             mailer(f"smtp://shop:{'p' * length}@127.0.0.1:{server.port}").deliver(letter())
         assert [len(command) for command in server.commands if command.startswith("AUTH")] == [line_length]
 
 
 def test_a_recipient_refused_with_552_is_retried_alone(app: Rota, mailer: MakeMailer) -> None:
-    with odd({"RCPT": [None, "552 too many recipients"]}) as server:
+    with scripted_server({"RCPT": [None, "552 too many recipients"]}) as server:
         job = mailer(server.url).deliver_later(letter(["ada@example.org", "bo@example.org"]))
         app.drain()
         assert job.result().put_off == {"bo@example.org": "552 too many recipients"}
@@ -47,7 +47,7 @@ def test_a_recipient_refused_with_552_is_retried_alone(app: Rota, mailer: MakeMa
 
 
 def test_552_is_temporary_only_as_a_reply_to_rcpt(mailer: MakeMailer) -> None:
-    with odd({"RCPT": ["552 too many recipients"], "content": "552 too large"}) as server:
+    with scripted_server({"RCPT": ["552 too many recipients"], "content": "552 too large"}) as server:
         shop = mailer(server.url)
         with pytest.raises(DeliveryPutOff, match="552 too many recipients"):
             shop.deliver(letter())
@@ -59,7 +59,7 @@ def test_552_is_temporary_only_as_a_reply_to_rcpt(mailer: MakeMailer) -> None:
 @pytest.mark.parametrize("domain", ["example.org", "localhost"])
 def test_a_local_part_keeps_its_case(mailer: MakeMailer, local: str, domain: str) -> None:
     address = f"{local}@{domain}"
-    with odd() as server:
+    with scripted_server() as server:
         mailer(server.url).deliver(letter([address, address.lower()], sender=address))
     [taken] = server.letters
     assert (taken.sender, taken.recipients) == (address, (address, address.lower()))

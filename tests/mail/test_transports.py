@@ -9,7 +9,7 @@ import pytest
 from msgspec.structs import replace
 
 from mail.conftest import STEP
-from mail.sinks import DROP, odd
+from mail.sinks import DROP, scripted_server
 from rota import ConfigError
 from rota.mail import DeliveryFailed, DeliveryPutOff
 from rota.mail.message.letter import RenderedMessage
@@ -41,7 +41,7 @@ def connect(monkeypatch):
     with ExitStack() as stack:
 
         def connect(script=None, *, idle=IDLE, query="", **options):
-            server = stack.enter_context(odd(script, **options))
+            server = stack.enter_context(scripted_server(script, **options))
             address = parse_transport_url(server.url + query)
             smtp = pool.SMTPPool(address, max_connections=1, idle_timeout=idle, step_timeout=PATIENCE, total_timeout=STEP)
             return server, stack.enter_context(closing(smtp))
@@ -105,7 +105,7 @@ def test_each_recipient_keeps_its_own_reply(connect, script, refused, put_off, c
 
 
 @pytest.mark.parametrize(("reply", "between"), [(None, "NOOP"), ("500 no", "NOOP EHLO"), (DROP, "NOOP EHLO")])
-def test_an_idle_connection_is_checked_with_time_of_its_own(connect, clock, skip_time, reply, between):
+def test_the_check_of_an_idle_connection_has_its_own_timeout(connect, clock, skip_time, reply, between):
     server, smtp = connect({"NOOP": reply})
     smtp.send(LETTER)
     smtp._idle[0]._start_deadline(0)
@@ -118,7 +118,7 @@ def test_an_idle_connection_is_checked_with_time_of_its_own(connect, clock, skip
 def test_a_connection_is_closed_when_it_has_been_idle_since_its_last_message(connect, clock):
     server, smtp = connect()
 
-    def ring(seconds):
+    def run_timer_after(seconds):
         clock.now += seconds
         timer = smtp._timer
         timer.cancel()
@@ -128,9 +128,9 @@ def test_a_connection_is_closed_when_it_has_been_idle_since_its_last_message(con
         timer.function()
 
     smtp.send(LETTER)
-    ring(IDLE - 300)
+    run_timer_after(IDLE - 300)
     assert (smtp._timer.interval, server.commands[-1]) == (300, "DATA")
-    ring(300)
+    run_timer_after(300)
     assert (smtp._timer, smtp._idle, server.commands[-1]) == (None, [], "QUIT")
     eventually(lambda: server.open == 0)
 
@@ -188,7 +188,7 @@ def test_a_reused_connection_keeps_its_step_timeout_and_ends_with_quit(connect):
     assert (session.sock, server.commands[-1]) == (None, "QUIT")
 
 
-def test_the_bound_on_a_reply_is_not_one_on_the_connection(connect):
+def test_the_size_limit_of_replies_applies_to_each_reply(connect):
     reply = f"250-{'x' * 4_000}\r\n" * 10 + "250 ok"
     _, smtp = connect({"MAIL": reply, "content": reply})
     assert smtp.send(LETTER).accepted

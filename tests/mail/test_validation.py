@@ -1,4 +1,4 @@
-"""What cannot be sent is refused before it is queued, in words; what mail cannot carry as it is, is made so that it can."""
+"""An unsendable message is refused with a clear error before it is queued, and content that SMTP cannot carry is encoded."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def shop(mailer: MakeMailer) -> Mailer:
     return mailer("console:")
 
 
-def smuggled(**headers: str) -> EmailMessage:
+def with_raw_headers(**headers: str) -> EmailMessage:
     """A message whose headers are as given, as only whoever goes around EmailMessage's own checks can have them."""
     message = letter()
     for name, value in headers.items():
@@ -40,15 +40,15 @@ OTHERS = ["\x00", "\x1b[2J", "\x7f", "\ud800"]
 
 
 @pytest.mark.parametrize("header", ["Subject", "From", "To", "Cc", "Reply_To", "Sender", "X_Order", "Message_ID"])
-def test_no_header_holds_a_line_break_or_a_control_character(app: Rota, shop: Mailer, header: str) -> None:
+def test_a_header_with_a_line_break_or_a_control_character_is_refused(app: Rota, shop: Mailer, header: str) -> None:
     for unfit in BREAKS + OTHERS:
         value = f"x{unfit}y" if header in ("Subject", "X_Order") else f"x{unfit}y <ada@example.org>"
         with pytest.raises(MessageRefused, match=header.replace("_", "-")):
-            shop.deliver_later(smuggled(**{header: value}))
+            shop.deliver_later(with_raw_headers(**{header: value}))
     assert app.jobs() == []
 
 
-def test_compose_refuses_them_too(shop: Mailer) -> None:
+def test_compose_refuses_line_breaks_and_control_characters(shop: Mailer) -> None:
     for unfit in BREAKS + OTHERS:
         for field in ({"subject": f"x{unfit}y"}, {"to": f"x{unfit}y <ada@example.org>"}, {"headers": {"X-A": f"x{unfit}y"}}):
             with pytest.raises(MessageRefused):
@@ -68,7 +68,7 @@ def test_a_break_hidden_in_an_encoded_word_is_refused(shop: Mailer) -> None:
         shop.letter(message)
 
 
-def test_a_name_of_a_header_cannot_hold_another(shop: Mailer) -> None:
+def test_an_invalid_header_name_is_refused(shop: Mailer) -> None:
     for name in ("X-A: 1\nBcc", "X A", "Grüße", ""):
         message = letter()
         message._headers.append((name, "x"))  # type: ignore[attr-defined]
@@ -76,7 +76,7 @@ def test_a_name_of_a_header_cannot_hold_another(shop: Mailer) -> None:
             shop.letter(message)
 
 
-def test_headers_of_attachments_are_looked_at_too(shop: Mailer) -> None:
+def test_headers_of_attachments_are_validated(shop: Mailer) -> None:
     message = letter(attachments=[("a.txt", b"x")])
     attached = message.get_payload()[1]
     attached._headers.append(("X-A", "1\nX-B: 2"))
@@ -84,10 +84,10 @@ def test_headers_of_attachments_are_looked_at_too(shop: Mailer) -> None:
         shop.letter(message)
 
 
-def test_the_text_of_an_error_makes_a_subject_once_it_is_one_line(shop: Mailer) -> None:
+def test_a_multiline_error_is_refused_as_a_subject_until_it_is_one_line(shop: Mailer) -> None:
     error = ValueError("first\nsecond")
     with pytest.raises(MessageRefused, match=r"make it one line, as \" \"\.join"):
-        shop.letter(smuggled(Subject=str(error)))
+        shop.letter(with_raw_headers(Subject=str(error)))
     assert shop.letter(letter(subject=" ".join(str(error).split()))).subject == "first second"
 
 
@@ -125,7 +125,7 @@ def test_an_invalid_message_is_refused_with_its_fault_and_not_queued(
     assert app.jobs() == []
 
 
-def test_twice_what_may_be_there_once_is_refused(shop: Mailer) -> None:
+def test_a_duplicate_of_a_single_use_header_is_refused(shop: Mailer) -> None:
     message = letter()
     message._headers.append(("subject", "Another"))  # type: ignore[attr-defined]
     with pytest.raises(MessageRefused, match="twice"):
@@ -143,7 +143,7 @@ def test_an_object_that_is_not_an_email_message_is_refused(shop: Mailer) -> None
             shop.letter(wrong)  # type: ignore[arg-type]
 
 
-def test_a_message_heavier_than_a_job_may_be_is_refused(mailer: MakeMailer) -> None:
+def test_a_message_larger_than_max_payload_is_refused(mailer: MakeMailer) -> None:
     with Rota("memory://", max_payload=1_000) as small:
         shop = mailer("console:", app=small)
         with pytest.raises(MessageRefused, match="limit is 1,000"):
@@ -151,7 +151,7 @@ def test_a_message_heavier_than_a_job_may_be_is_refused(mailer: MakeMailer) -> N
         assert small.jobs() == []
 
 
-def test_the_message_itself_stays_as_it_was(shop: Mailer) -> None:
+def test_the_callers_message_is_not_modified(shop: Mailer) -> None:
     message = letter(bcc="bo@example.org", text="y" * 2_000)
     before = message.as_bytes()
     first, second = shop.letter(message), shop.letter(message)
@@ -163,8 +163,8 @@ def test_the_message_itself_stays_as_it_was(shop: Mailer) -> None:
     assert shop.letter(message) == shop.letter(message)
 
 
-def kept(letter: RenderedMessage, header: str = "Subject") -> str:
-    """What a mail program reads in this header, when each line is as mail has it."""
+def parsed_header(letter: RenderedMessage, header: str = "Subject") -> str:
+    """Check that the message is ASCII with lines of a valid length, and return this header as a mail client parses it."""
     assert letter.content.isascii()
     assert max(map(len, letter.content.split("\n"))) <= 998
     return str(letter.message[header])
@@ -187,8 +187,8 @@ def kept(letter: RenderedMessage, header: str = "Subject") -> str:
     ],
     ids=range(11),
 )
-def test_any_subject_comes_back_as_it_was(shop: Mailer, subject: str) -> None:
-    assert kept(shop.letter(letter(subject=subject))) == subject
+def test_any_subject_round_trips(shop: Mailer, subject: str) -> None:
+    assert parsed_header(shop.letter(letter(subject=subject))) == subject
 
 
 @pytest.mark.parametrize(
@@ -202,22 +202,22 @@ def test_any_display_name_round_trips_with_its_address(shop: Mailer, name: str) 
 
     message["To"] = [Address(name, "ada", "example.org"), Address("Bo", "bo", "example.org")]
     made = shop.letter(message)
-    kept(made)
+    parsed_header(made)
     [ada, bo] = made.message["To"].addresses
     assert (ada.display_name, ada.addr_spec, bo.addr_spec) == (name, "ada@example.org", "bo@example.org")
     assert made.recipients == ("ada@example.org", "bo@example.org")
 
 
-def test_each_recipient_gets_it_once_and_groups_count(shop: Mailer) -> None:
+def test_recipients_are_deduplicated_and_groups_are_expanded(shop: Mailer) -> None:
     made = shop.letter(letter(to="Team: ada@example.org, bo@example.org;", cc="ada@example.org", bcc="bo@example.org"))
     assert made.recipients == ("ada@example.org", "bo@example.org")
-    assert kept(made, "To") == "Team: ada@example.org, bo@example.org;"
+    assert parsed_header(made, "To") == "Team: ada@example.org, bo@example.org;"
 
 
 @pytest.mark.parametrize(
     "address", ["root@localhost", "a@b.test", '"a b"@example.org', "a@[127.0.0.1]", "o'hara+x@example.org"]
 )
-def test_odd_addresses_that_are_none_the_less_right(shop: Mailer, address: str) -> None:
+def test_unusual_but_valid_addresses_are_accepted(shop: Mailer, address: str) -> None:
     assert shop.letter(letter(address)).recipients == (address,)
 
 
@@ -230,7 +230,7 @@ def test_parts_that_mail_cannot_carry_are_encoded(shop: Mailer) -> None:
     long.set_payload("z" * 3_000)
     message.attach(long)
     made = shop.letter(message)
-    kept(made)
+    parsed_header(made)
     body, binary, inner, last = made.message.get_payload()
     assert body.get_content() == "ä" * 1_500 + "\nend\n"
     assert binary.get_payload(decode=True) == b"\x00\xff" * 1_000
@@ -259,14 +259,14 @@ def test_a_signed_part_that_would_have_to_be_changed_is_refused(shop: Mailer, bo
         shop.letter(email.message_from_bytes(raw.encode(), policy=policy.default))
 
 
-def test_text_in_base64_stays_so(shop: Mailer) -> None:
+def test_base64_text_keeps_its_content(shop: Mailer) -> None:
     text = "Grüße\n" * 300
     message = letter()
     message.set_payload(b64encode(text.encode("utf-16")).decode())
     message.replace_header("Content-Transfer-Encoding", "base64")
     message.set_param("charset", "utf-16")
     made = shop.letter(message)
-    kept(made)
+    parsed_header(made)
     assert made.message.get_content() == text
 
 
@@ -285,7 +285,7 @@ def test_a_resent_message_goes_to_its_resent_recipients(shop: Mailer) -> None:
     made = shop.letter(message)
     assert made.sender == "ada@example.org"
     assert made.recipients == ("bo@xn--bcher-kva.example", "eve@example.org")
-    assert kept(made, "Resent-To") == "Löwe <bo@xn--bcher-kva.example>"
+    assert parsed_header(made, "Resent-To") == "Löwe <bo@xn--bcher-kva.example>"
     assert "eve@" not in made.content
     message["Resent-To"] = "dan@example.org"
     with pytest.raises(MessageRefused, match="Resent-To: the header occurs 2 times"):
@@ -306,7 +306,7 @@ def test_compose_refuses_text_that_was_not_decoded() -> None:
 
 def test_recipient_addresses_stay_addresses(shop: Mailer) -> None:
     made = shop.letter(letter(headers={"Errors-To": "x@bücher.example", "Disposition-Notification-To": "Löwe <y@example.org>"}))
-    assert kept(made, "Errors-To") == "x@xn--bcher-kva.example"
+    assert parsed_header(made, "Errors-To") == "x@xn--bcher-kva.example"
     assert "\nDisposition-Notification-To: =?utf-8?b?TMO2d2U=?= <y@example.org>\n" in made.content
 
 
@@ -357,7 +357,7 @@ def test_compose_reads_files_and_takes_html_alone(shop: Mailer, tmp_path: Any) -
         ("notes.txt", "text/plain", "utf-8", "ü".encode()),
     ],
 )
-def test_an_attachment_is_labelled_as_what_it_is(attachment, kind, charset, data, tmp_path, monkeypatch):
+def test_an_attachment_gets_its_content_type_and_charset(attachment, kind, charset, data, tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     (tmp_path / "notes.txt").write_bytes("ü".encode())
     [part] = compose(subject="Export", attachments=[attachment]).iter_attachments()

@@ -1,4 +1,4 @@
-"""The latest release ignores the own burst of an override, and a size that it sets has none."""
+"""The latest release ignores the burst of an override, and an override that it sets has no burst."""
 
 import os
 import runpy
@@ -31,7 +31,7 @@ app.set_limit("api", "4/d", key="a")
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
-def test_the_release_obeys_the_size_and_replaces_it_without_the_burst(store_url, tmp_path):
+def test_the_last_release_obeys_an_override_and_replaces_it_without_its_burst(store_url, tmp_path):
     (tmp_path / "calls.py").write_text(PROGRAM.format(url=store_url))
     (tmp_path / "release").mkdir()
     environment = os.environ | {"PYTHONPATH": str(unpack(LAST, tmp_path / "release"))}

@@ -36,7 +36,7 @@ PRUNE = "import calls; store = calls.app.store; store.prune({}, 100, store.healt
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres", "redis"], indirect=True)
-def test_the_release_runs_nothing_of_a_paused_key_and_neither_shortens_nor_prunes_its_pause(store_url, tmp_path):
+def test_the_last_release_runs_no_job_of_a_paused_key_and_neither_shortens_nor_prunes_the_pause(store_url, tmp_path):
     (tmp_path / "calls.py").write_text(PROGRAM.format(url=store_url))
     (tmp_path / "release").mkdir()
     old = {"cwd": tmp_path, "env": os.environ | {"PYTHONPATH": str(unpack(LAST, tmp_path / "release"))}}

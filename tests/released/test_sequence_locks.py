@@ -83,7 +83,9 @@ def wait_until_one_is_blocked(database):
     ("sequences", "connection", "outcome"),
     [(1, "caller's", "enqueued"), (MANY, "own", "enqueued"), (MANY, "caller's", "refused")],
 )
-def test_the_last_release_never_passes_an_uncommitted_job(app, database, old_sender, sequences, connection, outcome):
+def test_the_last_release_never_overtakes_an_uncommitted_job_of_a_sequence(
+    app, database, old_sender, sequences, connection, outcome
+):
     with psycopg.connect(database) as db:
         first = fan_out(app, sequences, db)
         with old_sender(connection) as sender:
@@ -105,7 +107,7 @@ def test_a_large_call_waits_for_a_transaction_of_the_last_release(app, database,
     assert [link.parent for link in app.store.links(second.result(PATIENCE).id, 10)] == [first.id]
 
 
-def test_a_ticket_is_refused_if_a_job_that_has_halted_the_sequence_has_it(app, database):
+def test_a_ticket_that_a_halted_job_holds_cannot_be_taken_again(app, database):
     """That job was enqueued and has failed since 0.11 read the last ticket. A real process cannot be paused there."""
 
     @app.task(name="fails")

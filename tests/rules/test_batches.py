@@ -1,4 +1,4 @@
-"""How far an item's failures have split its batch."""
+"""How failures and lost attempts reduce the size of a batch's call."""
 
 import pytest
 
@@ -20,10 +20,10 @@ from rota.rules.batches import call_size, is_last_retry
     ],
 )
 def test_only_shared_failures_and_losses_halve_a_call(attempt, losses, spared, size):
-    job = Claimed("id", "task", "default", "{}", attempt, 0, max_attempts=5, losses=losses, spared=spared)
+    job = Claimed("id", "task", "default", "{}", claim=attempt, excused=0, max_attempts=5, losses=losses, spared=spared)
     assert call_size(100, job) == size
 
 
 @pytest.mark.parametrize(("attempt", "max_attempts", "is_last"), [(1, 1, False), (2, 3, False), (3, 3, True)])
-def test_an_only_attempt_is_no_last_retry(attempt, max_attempts, is_last):
-    assert is_last_retry(Claimed("id", "task", "default", "{}", attempt, 0, max_attempts=max_attempts)) is is_last
+def test_a_single_allowed_attempt_is_not_a_last_retry(attempt, max_attempts, is_last):
+    assert is_last_retry(Claimed("id", "task", "default", "{}", claim=attempt, excused=0, max_attempts=max_attempts)) is is_last

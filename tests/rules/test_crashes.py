@@ -10,7 +10,10 @@ def test_neither_failed_attempts_nor_those_before_a_manual_retry_are_losses():
 
 
 def attempts(*outcomes, cause=None):
-    return [AttemptRow(claim, 1, None, 0, outcome, 0, None, cause) for claim, outcome in enumerate(outcomes, 1)]
+    return [
+        AttemptRow(claim=claim, attempt=1, worker=None, ended_at=0, outcome=outcome, took=0, failure=None, cause=cause)
+        for claim, outcome in enumerate(outcomes, 1)
+    ]
 
 
 def test_recorded_losses_are_those_since_the_last_manual_retry():

@@ -29,11 +29,11 @@ def test_an_uninformative_cancel_reason_is_left_out(reason: str | None) -> None:
     assert cancel_reason("A", State.CANCELLED, reason) == "dependency A was cancelled"
 
 
-def test_only_a_job_that_can_keep_a_signal_is_advised_to() -> None:
+def test_the_advice_to_keep_a_signal_is_given_for_a_failed_job_but_not_for_a_succeeded_one() -> None:
     assert ["keep=True" in str(signal_refused("A", state)) for state in (State.FAILED, State.SUCCEEDED)] == [True, False]
 
 
-def test_signals_and_predecessors_are_no_parents() -> None:
+def test_signals_and_predecessors_are_not_parents() -> None:
     assert parent_ids([OPEN, SIGNALLED, Link("job", "", 0, "predecessor"), DONE]) == ["done", "open"]
 
 
@@ -55,11 +55,11 @@ def test_a_kept_signal_replaces_only_a_rejected_one_or_an_uncaught_timeout() -> 
     assert [is_replaceable(*case) for case in cases] == [False, True, True, False]
 
 
-def test_a_signal_to_an_unknown_job_is_an_error_of_its_own() -> None:
+def test_a_signal_to_an_unknown_job_raises_job_not_found() -> None:
     assert [type(signal_refused("A", state)) for state in (None, State.FAILED)] == [JobNotFound, MoveRefused]
 
 
-def test_neither_a_tolerated_failure_nor_a_wait_for_a_signal_is_counted_first() -> None:
+def test_uncounted_links_omit_tolerated_failures_and_waits_for_signals() -> None:
     tolerated, wait = Link("job", "", 1, "tolerated", outcome=State.FAILED), Link("job", SIGNALLED.name, 0)
     job = SimpleNamespace(waits=1, listening=True)
     assert uncounted(SimpleNamespace(job=job, links=[wait, tolerated, FAILED])) == [FAILED]

@@ -10,5 +10,5 @@ import rota.rules
 
 
 @pytest.mark.parametrize("name", [module.name for module in iter_modules(rota.rules.__path__)])
-def test_the_examples_of_a_rule_hold(name: str) -> None:
+def test_the_doctests_of_the_rules_pass(name: str) -> None:
     assert doctest.testmod(import_module(f"rota.rules.{name}")).failed == 0

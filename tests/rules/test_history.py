@@ -20,7 +20,7 @@ ONE = Activity(succeeded=1, last_success=NOW)
 DURATIONS = st.lists(st.integers(100, 24 * HOUR), min_size=1, max_size=30)
 
 
-def test_edges_grow_by_at_most_half() -> None:
+def test_histogram_edges_grow_by_at_most_half() -> None:
     assert (len(EDGES), EDGES[0], EDGES[-1]) == (62, 100, 24 * HOUR)
     assert all(low < high <= 1.5 * low for low, high in pairwise(EDGES))
 
@@ -65,7 +65,7 @@ def test_a_success_without_a_time_counts_from_the_end_of_its_minute_and_stays_th
 RAN = Activity(succeeded=1, run=Histogram.of([1000]), last_success=NOW)
 
 
-def test_jobs_that_never_start_use_up_no_name_of_a_task_that_runs() -> None:
+def test_tasks_that_never_start_leave_names_free_for_tasks_that_run() -> None:
     strays = [(NOW, f"q{number}", f"t{number}", Activity(retried=1)) for number in range(600)]
     index, _ = roll_up(Index(), [Batch("", 1, strays)], {f"idle{number}": Depth(1) for number in range(600)}, NOW)
     assert sum(task != OTHER for _, _, task, _ in index.pairs) == 100
@@ -81,7 +81,7 @@ def test_names_beyond_the_cap_are_counted_as_other() -> None:
     assert gains[MINUTE, (OTHER,), NOW].depth == Depth(9)
 
 
-def test_a_pair_is_dropped_once_its_last_hour_has_expired() -> None:
+def test_a_queue_and_task_pair_is_dropped_once_its_last_hour_has_expired() -> None:
     index, _ = roll_up(Index(), [Batch("", 1, [(NOW + 59 * MINUTE, "q", "t", ONE)])])
     assert expire(index, NOW + 720 * HOUR + 59 * MINUTE)[0] == index
     assert expire(index, NOW + 721 * HOUR)[0] == Index()

@@ -16,6 +16,6 @@ RUNS = {9: (1, 2, 3), 10: (1, 2, 6), 11: (1,)}
         ((11, 1), []),
     ],
 )
-def test_a_reader_goes_on_within_its_run_and_from_the_start_of_later_ones(after, expected):
+def test_reading_logs_continues_within_the_current_run_and_from_the_start_of_later_runs(after, expected):
     rows = [LogRow("job", run, 1, encode_entries([(n, 0, "INFO", "", f"{run}.{n}") for n in RUNS[run]])) for run in RUNS]
     assert [line.text for line in lines_of(rows, after)] == expected

@@ -11,7 +11,19 @@ from rota._utils.clock import SECOND
 from rota.model import WorkerRow
 from rota.rules.workers import leases
 
-SILENT = WorkerRow("w", "w", "host", 1, None, [], 1, 60 * SECOND, "0", started_at=0, lease_until=60 * SECOND)
+SILENT = WorkerRow(
+    "w",
+    name="w",
+    host="host",
+    pid=1,
+    queues=None,
+    tasks=[],
+    concurrency=1,
+    lease=60 * SECOND,
+    version="0",
+    started_at=0,
+    lease_until=60 * SECOND,
+)
 """Its last heartbeat was at time zero."""
 
 

@@ -24,8 +24,20 @@ LOST = "worker lost: the lease of w ran out"
     ],
 )
 def test_only_the_records_that_rota_wrote_have_a_cause(outcome, kind, message, cause):
-    assert cause_of(AttemptRow(1, 1, None, 0, outcome, 0, Failure(kind, message))) == cause
-    assert cause_of(AttemptRow(1, 1, None, 0, "failed", 0, Failure("ValueError", message))) is None
+    assert (
+        cause_of(
+            AttemptRow(claim=1, attempt=1, worker=None, ended_at=0, outcome=outcome, took=0, failure=Failure(kind, message))
+        )
+        == cause
+    )
+    assert (
+        cause_of(
+            AttemptRow(
+                claim=1, attempt=1, worker=None, ended_at=0, outcome="failed", took=0, failure=Failure("ValueError", message)
+            )
+        )
+        is None
+    )
 
 
 @pytest.mark.parametrize(

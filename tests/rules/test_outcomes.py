@@ -1,4 +1,4 @@
-"""From how an attempt ended to what becomes of its job."""
+"""Deciding a job's outcome from how its attempt ended."""
 
 from __future__ import annotations
 
@@ -27,11 +27,11 @@ def test_a_task_function_that_raised_is_tried_again_while_attempts_remain() -> N
     assert raised(ValueError(), job(claim=3)) == Failed(NO)
 
 
-def test_claims_that_were_excused_are_no_attempts() -> None:
+def test_excused_claims_do_not_count_as_attempts() -> None:
     assert raised(ValueError(), job(claim=7, excused=5)) == Again(NO, 5_000_000)
 
 
-def test_a_policy_may_end_it_earlier() -> None:
+def test_a_retry_policy_may_fail_a_job_before_its_last_attempt() -> None:
     assert raised(ValueError(), job(), Never()) == Failed(NO)
 
 
@@ -63,23 +63,23 @@ def test_a_task_function_may_report_an_external_rate_limit(limit: bool | str, cl
     assert decide(end, job(claim=3), Never(), 0.5, LIMITS) == Failed(NO, cooldown)
 
 
-def test_without_a_rate_all_limits_of_the_task_are_meant() -> None:
+def test_a_cooldown_applies_to_all_limits_of_a_task_that_has_no_rate() -> None:
     outcome = decide(Raised(Retry(9, limit=True), NO), job(), Never(), 0.5, limits_of("ship", [2, Limit(3, name="dock")]))
     assert outcome == Again(NO, 9_000_000, Cooldown(("concurrency of ship", "dock"), 9_000_000))
 
 
 @pytest.mark.parametrize(
-    ("limit", "limits", "said"),
+    ("limit", "limits", "message"),
     [
         ("partnr", limits_of("ship", rate=Limit("1/s", name="partner")), "limit='partnr' matches no limit: {}'partner'"),
         (True, (), "limit=True matches no limit: declare a rate or a concurrency limit on ship"),
     ],
 )
-def test_a_limit_that_the_task_does_not_have_is_reported(limit: bool | str, limits: tuple[Declared, ...], said: str) -> None:
+def test_a_limit_that_the_task_does_not_have_is_reported(limit: bool | str, limits: tuple[Declared, ...], message: str) -> None:
     for claim, kind in ((1, Again), (3, Failed)):
         outcome = decide(Raised(Retry(9, limit=limit), NO), job(claim), Never(), 0.5, limits)
         assert isinstance(outcome, kind)
-        assert (outcome.failure.message, outcome.cooldown) == (f"no ({said.format('the limits of ship are ')})", None)
+        assert (outcome.failure.message, outcome.cooldown) == (f"no ({message.format('the limits of ship are ')})", None)
 
 
 def test_a_faulty_policy_costs_no_attempt_and_is_reported() -> None:
@@ -89,7 +89,7 @@ def test_a_faulty_policy_costs_no_attempt_and_is_reported() -> None:
     assert outcome.failure.message.startswith("no (the retry function ")
 
 
-def test_a_cancel_and_an_interruption_are_no_failures() -> None:
+def test_a_cancellation_and_an_interruption_are_not_failures() -> None:
     assert decide(Stopped(), job(claim=3), Fixed(5), 0.5) == Cancelled()
     assert decide(Interrupted("the worker was shut down"), job(claim=3), Fixed(5), 0.5) == Released("the worker was shut down")
 
@@ -103,7 +103,7 @@ def test_only_a_finished_job_whose_state_is_not_kept_is_deleted(kept: State) -> 
 
 def test_a_job_of_an_unknown_task_is_released_twelve_times_and_then_fails() -> None:
     reason = "no performer is named ship"
-    assert unknown_task_outcome(replace(job(), unknown_releases=11)) == Released(reason, 900_000_000, 12)
+    assert unknown_task_outcome(replace(job(), unknown_releases=11)) == Released(reason, wait=900_000_000, unknown_releases=12)
     assert unknown_task_outcome(replace(job(), unknown_releases=12), remedy="add it") == Failed(
         Failure("UnknownTask", f"{reason} (add it)")
     )

@@ -1,4 +1,4 @@
-"""How many jobs a worker takes in hand follows from how fast it ends them."""
+"""A worker's prefetch follows from how fast it finishes jobs."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_an_empty_interval_changes_no_estimate() -> None:
     assert pace.after(5, 0.0) == pace
 
 
-def test_a_worker_prefetches_few_large_jobs() -> None:
+def test_a_worker_prefetches_fewer_jobs_if_their_payloads_are_large() -> None:
     pace = settled(8, rate=50_000).with_payloads(8 * 1_000_000, jobs=8)
     assert pace.claim_size(0) == 5
     assert pace.claim_size(in_flight=8 + MAX_PREFETCH_SIZE // 1_000_000) == 0
@@ -86,7 +86,7 @@ def test_large_jobs_are_noticed_at_once_and_forgotten_gradually() -> None:
     assert pace.claim_size(0) == settled(8, rate=50_000).claim_size(0)
 
 
-def test_jobs_of_usual_size_make_no_difference() -> None:
+def test_payloads_of_usual_size_do_not_reduce_the_prefetch() -> None:
     pace = settled(8, rate=10_000)
     assert pace.with_payloads(100 * 500, jobs=500).claim_size(0) == pace.claim_size(0)
 

@@ -15,10 +15,22 @@ def keeping(age):
 
 
 def worker(app, *tasks, **own):
-    return WorkerRow("w", "w", "host", 1, None, list(tasks), 1, SECOND, "0", retentions=own, app_retention=app)
+    return WorkerRow(
+        "w",
+        name="w",
+        host="host",
+        pid=1,
+        queues=None,
+        tasks=list(tasks),
+        concurrency=1,
+        lease=SECOND,
+        version="0",
+        retentions=own,
+        app_retention=app,
+    )
 
 
-def test_a_job_stays_until_its_worker_has_seen_it():
+def test_retention_has_a_minimum_of_three_seconds_for_successes_and_a_minute_for_failures():
     assert retention.retention({SUCCEEDED: 1, FAILED: 0}) == {SUCCEEDED: 3 * SECOND, FAILED: 60 * SECOND}
 
 

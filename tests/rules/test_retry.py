@@ -1,4 +1,4 @@
-"""Waits between attempts: what each policy gives, what users may write for one, and what no policy can do."""
+"""Retry policies: the delays of each, the options that convert to one, and the values that are refused."""
 
 from __future__ import annotations
 
@@ -73,7 +73,7 @@ GROWING = [
 
 @pytest.mark.parametrize("policy", GROWING, ids=repr)
 @pytest.mark.parametrize("draw", [0.0, 0.999999])
-def test_waits_never_shrink_never_vanish_and_never_overflow(policy: RetryPolicy, draw: float) -> None:
+def test_delays_never_shrink_reach_zero_or_overflow(policy: RetryPolicy, draw: float) -> None:
     waits = [policy.wait(attempt, ERROR, draw) for attempt in range(1, 5_001)]
     assert all(wait is not None and 0 < wait <= LONGEST for wait in waits)
     assert waits == sorted(waits)  # type: ignore[type-var]
@@ -130,7 +130,7 @@ def test_the_nearest_class_of_the_error_decides() -> None:
         assert wait == (None if expected is None else expected * SECOND), error
 
 
-def test_errors_that_no_case_names_wait_as_by_default() -> None:
+def test_an_error_that_by_error_does_not_list_gets_the_default_delay() -> None:
     assert ByError({TimeoutError: 5}).wait(2, ERROR, 0.5) == 18 * SECOND
 
 
@@ -144,13 +144,13 @@ def raising(attempt: int, error: BaseException) -> float:
 
 
 @pytest.mark.parametrize("answer", ["abc", math.nan, -5, -1e18, timedelta(-1), True, False, [1], 1j, object()])
-def test_a_function_that_returns_nonsense_leaves_the_default_wait(answer: Any) -> None:
+def test_a_retry_function_that_returns_an_invalid_delay_falls_back_to_the_default(answer: Any) -> None:
     with pytest.raises(BadWait, match="returned no valid delay") as bad:
         FunctionPolicy(lambda attempt, error: answer).wait(2, ERROR, 0.5)
     assert bad.value.fallback == 18 * SECOND
 
 
-def test_a_function_that_raises_leaves_the_default_wait() -> None:
+def test_a_retry_function_that_raises_falls_back_to_the_default_delay() -> None:
     with pytest.raises(BadWait, match=r"the retry function raising returned no valid delay .*Nasty") as bad:
         policy_of({ValueError: raising}).wait(1, ERROR, 0.5)
     assert bad.value.fallback == 3 * SECOND
@@ -243,5 +243,5 @@ def test_a_policy_with_impossible_numbers_is_refused_when_it_is_declared(declare
 @pytest.mark.parametrize(
     "module", [rota.rules.retry.policies, rota.rules.retry, rota.rules.outcomes], ids=lambda module: module.__name__
 )
-def test_the_examples_in_the_docstrings_hold(module: Any) -> None:
+def test_the_doctests_of_the_retry_rules_pass(module: Any) -> None:
     assert doctest.testmod(module).failed == 0

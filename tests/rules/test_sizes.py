@@ -1,4 +1,4 @@
-"""What the rules keep and report beyond their bounds."""
+"""How the rules truncate or summarise data that exceeds their size limits."""
 
 import pytest
 
@@ -26,7 +26,12 @@ def test_the_history_forgets_the_writer_that_was_active_least_recently(monkeypat
 def test_a_streak_keeps_the_latest_failed_runs_of_schedules_despite_other_successes(monkeypatch):
     monkeypatch.setattr("rota.rules.history.streaks._MAX_FAILED_RUNS", 2)
     failures = tuple(FailureRecord(str(at), at, "OSError", "nightly") for at in (1, 2, 3))
-    merged = merge([Streak("pay", "default", 1, 3, failures=failures), Streak("pay", "default", 9, 9, last_success=10**12)])
+    merged = merge(
+        [
+            Streak("pay", "default", since=1, at=3, failures=failures),
+            Streak("pay", "default", since=9, at=9, last_success=10**12),
+        ]
+    )
     assert [each.at for each in merged.failures] == [3, 2]
 
 

@@ -27,7 +27,7 @@ from rota.rules.times import parse_time
         (LONGEST / SECOND, ["9" * 400 + "d"]),
     ],
 )
-def test_durations(seconds: float, spellings: list[str]) -> None:
+def test_a_duration_is_parsed_in_its_common_spellings(seconds: float, spellings: list[str]) -> None:
     assert {to_duration(text, "delay") for text in spellings} == {seconds * SECOND}
 
 
@@ -66,7 +66,7 @@ def test_retry_delays_may_be_text() -> None:
         ("3/7d", ["3 per week"]),
     ],
 )
-def test_rates(clean: str, spellings: list[str]) -> None:
+def test_a_rate_is_parsed_in_its_common_spellings(clean: str, spellings: list[str]) -> None:
     assert {str(read_rate(text)) for text in spellings} == {clean}
     assert read_size(spellings[0]) == read_size(clean)
 
@@ -87,7 +87,7 @@ def test_rates(clean: str, spellings: list[str]) -> None:
         ("0 9 LW * SUN-SAT", "0 9 lw * sun-sat"),
     ],
 )
-def test_cron_dialects(typed: str, standard: str) -> None:
+def test_a_cron_dialect_is_converted_to_the_standard_expression(typed: str, standard: str) -> None:
     assert Cron(typed).expression == standard
 
 
@@ -116,7 +116,7 @@ def test_a_cron_step_beyond_its_field_is_warned_about(caplog: pytest.LogCaptureF
     assert "*/90 is larger than the range of the minute, so it matches only 0" in caplog.text
 
 
-def test_zones() -> None:
+def test_a_time_zone_is_parsed_in_its_common_spellings() -> None:
     assert {Cron("@daily", zone=zone).zone for zone in (UTC, "utc", "Z", ZoneInfo("UTC"))} == {"UTC"}
     spellings = (ZoneInfo("America/New_York"), "America/New York", " America/New_York ")
     assert {Cron("@daily", zone=zone).zone for zone in spellings} == {"America/New_York"}
@@ -147,7 +147,7 @@ def test_an_ambiguous_zone_is_refused_with_the_cause(zone: Any, cause: str) -> N
         "2030-01-31T08:00:00.000000000Z",
     ],
 )
-def test_times(text: str) -> None:
+def test_a_time_is_parsed_in_its_common_spellings(text: str) -> None:
     assert parse_time(text) == datetime(2030, 1, 31, 8, tzinfo=UTC)
 
 
@@ -186,7 +186,7 @@ def test_an_ambiguous_time_is_refused_with_the_cause(text: str, cause: str) -> N
         parse_time(text, UTC)
 
 
-def test_states_in_any_case() -> None:
+def test_state_names_are_accepted_in_any_case() -> None:
     with Rota("memory://") as app:
         job = app.send("greet")
         assert [each.id for each in app.jobs(status=["QUEUED ", "Failed"])] == [job.id]

@@ -29,7 +29,7 @@ from simulation.world import RemoteApp
 SOURCE = str(Path(rota.__file__).parent)
 INSTRUCTIONS = {"backlog": 1_154, "alone": 17_592}
 """Rota's own bytecode instructions for each job, as measured on Python 3.11. Lower them when they fall."""
-ROOM = 0.02
+TOLERANCE = 0.02
 """By how much a count may differ, as it does between environments."""
 
 
@@ -122,7 +122,7 @@ def counting() -> Iterator[Counter[str]]:
 def check_instructions(case: str, counts: Counter[str], jobs: int) -> None:
     each = {name: round(count / jobs) for name, count in counts.most_common(25)}
     if sys.version_info[:2] == (3, 11):  # each version has other instructions
-        assert counts.total() // jobs == pytest.approx(INSTRUCTIONS[case], rel=ROOM), each
+        assert counts.total() // jobs == pytest.approx(INSTRUCTIONS[case], rel=TOLERANCE), each
 
 
 def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:

@@ -34,7 +34,7 @@ def test_a_deployment_keeps_its_promises_and_its_score(number: int) -> None:
         pytest.fail(f"{result}, but its recorded score is {recorded.score:.2f}. If that is intended, run `make scores`.")
 
 
-def test_the_quick_seeds_draw_what_their_names_say() -> None:
+def test_the_quick_seeds_draw_the_deployments_that_they_are_named_for() -> None:
     drawn = {name: draw_deployment(seed) for name, seed in QUICK_SEEDS.items()}
 
     expiring = drawn["a full rate with an expiry"].limited

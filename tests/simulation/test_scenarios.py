@@ -25,7 +25,7 @@ def await_starts(world: World, more: int, by: Link) -> None:
     world.wait_until(lambda: sum(run.worker == worker.id for run in runs[before:]) >= more, every=0.005)
 
 
-def test_a_job_of_many_leases_runs_once() -> None:
+def test_a_job_that_lasts_many_leases_runs_once() -> None:
     def scenario(world: World) -> None:
         for _ in range(2):
             world.enqueue("plain", 10 * LEASE)
@@ -91,7 +91,7 @@ def test_a_worker_that_wakes_after_its_lease_starts_no_prefetched_job(kind: str)
 @pytest.mark.parametrize("fault", ["freeze", "outage", "loss"])
 @pytest.mark.parametrize("kind", ["plain", "once", "narrow"])
 @pytest.mark.slow(unless="once|plain-outage|narrow-loss")
-def test_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
+def test_promises_hold_after_a_fault_at_each_message_of_a_job(kind: str, fault: str) -> None:
     """A freeze or an outage outlasts the lease. The message of an outage arrives after the worker has rejoined."""
 
     def scenario(world: World) -> None:
@@ -448,7 +448,7 @@ def test_a_worker_that_the_store_shuts_out_still_writes_the_outcome_of_its_runni
 
 
 @pytest.mark.parametrize("kind", ["batched", "few_calls"])
-def test_a_throttled_call_comes_back_whole_among_idle_workers(kind: str, seed: int) -> None:
+def test_a_throttled_call_is_retried_whole_although_other_workers_are_idle(kind: str, seed: int) -> None:
     def scenario(world: World) -> None:
         world.throttled = 4
         for _ in range(3):

@@ -68,7 +68,7 @@ def test_slow_records_of_starts_cause_no_burst_and_waste_few_start_times(
 @pytest.mark.parametrize(
     ("rate", "quota", "period", "longest_wait"), [("10/m", 10, 60, 0.4), ("5/s", 5, 1, 0.018), ("100/s", 100, 1, 0.015)]
 )
-def test_a_rate_that_equals_the_quota_keeps_it_and_uses_it(
+def test_a_rate_that_equals_the_quota_never_exceeds_it_and_nearly_reaches_it(
     monkeypatch: pytest.MonkeyPatch, rate: str, quota: int, period: int, longest_wait: float
 ) -> None:
     monkeypatch.setitem(TASKS, "once", {"at_most_once": True, "rate": rate})

@@ -344,11 +344,11 @@ class World(logging.Handler):
             "paced": {"bucket": Bucket(100)},
             "slow": {"bucket": Bucket(5)},
             "slow_by_key": {"bucket": Bucket(3, key=number % 5)},
-            "bursty": {"bucket": Bucket(10, 5, 0.1)},
+            "bursty": {"bucket": Bucket(rate=10, burst=5, tolerance=0.1)},
             "order": {"bucket": Bucket(10)},
             "refund": {"bucket": Bucket(10)},
-            "metered_calls": {"bucket": Bucket(100, 60, 0.1), "cost": _item_cost(number)},
-            "metered": {"bucket": Bucket(300, 50, 0.1), "cost": self.random.choice((2, 10, 40))},
+            "metered_calls": {"bucket": Bucket(rate=100, burst=60, tolerance=0.1), "cost": _item_cost(number)},
+            "metered": {"bucket": Bucket(rate=300, burst=50, tolerance=0.1), "cost": self.random.choice((2, 10, 40))},
         }
         return replace(spec, **changes.get(kind, {}))
 

@@ -22,7 +22,11 @@ QUEUES = pytest.mark.parametrize("queues", [tuple("a"), tuple("ab"), tuple("abcd
 @pytest.fixture(params=["plain", "resumed", "limits"])
 def claim(request: pytest.FixtureRequest, store: Store) -> Claim:
     """Each way in which a worker claims queued jobs."""
-    behind = {"a": Claimed(new().id, "t", "a", "", 1, 0, 1)} if request.param == "resumed" else {}
+    behind = (
+        {"a": Claimed(new().id, task="t", queue="a", args="", claim=1, excused=0, max_attempts=1)}
+        if request.param == "resumed"
+        else {}
+    )
     if request.param == "limits":
         return lambda ask, now: store.admit(replace(ask, slots=ask.limit), ONE, now).claimed
     return lambda ask, now: store.claim(replace(ask, behind=behind), now)
@@ -44,7 +48,7 @@ def test_a_claim_ends_with_the_job_that_reaches_max_bytes(store: Store, claim: C
         assert {state(store, each.id) for each in expected} == {State.RUNNING}
 
 
-def test_a_claim_that_was_cut_is_recognised_whatever_its_characters(store: Store, claim: Claim) -> None:
+def test_a_claim_cut_at_max_bytes_is_recognised_with_multibyte_arguments(store: Store, claim: Claim) -> None:
     put(store, *(new(args=_args("\N{ROCKET}" * 10_000)) for _ in range(20)))
     request = ClaimRequest(join_worker(store), ("default",), 100, max_bytes=100_000)
     claimed = claim(request, NOW)

@@ -1,4 +1,4 @@
-"""Every store keeps the contract. The fixture `store` brings them one by one."""
+"""Every store passes the contract tests. The `store` fixture supplies each store in turn."""
 
 from collections.abc import Iterator
 from pathlib import Path

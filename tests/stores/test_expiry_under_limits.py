@@ -18,7 +18,7 @@ SLOW = mail(rate="1/s")
 
 
 def reserve(store: Store, worker: str, ms: int, limits: DeclaredLimits = SLOW, **fields) -> AdmissionResult:
-    return store.admit(ClaimRequest(worker, ("default",), 8, 8, starts=8, **fields), limits, NOW + ms * MS)
+    return store.admit(ClaimRequest(worker, ("default",), limit=8, slots=8, starts=8, **fields), limits, NOW + ms * MS)
 
 
 @pytest.mark.parametrize("by_key", [False, True])
@@ -36,7 +36,7 @@ def test_a_recheck_passes_over_held_jobs_that_are_about_to_expire(store: Store, 
     assert row(store, stale[0].id).expired
 
 
-def test_a_recheck_passes_over_them_for_a_worker_that_skips_a_task(store: Store) -> None:
+def test_a_recheck_passes_over_expiring_held_jobs_for_a_worker_that_skips_a_task(store: Store) -> None:
     worker, skips = join_worker(store), {"default": ("other",)}
     *_, fresh = put(store, job(), job(expires=990 * MS), job())
     reserve(store, worker, 0, skip_tasks=skips)
@@ -54,7 +54,7 @@ def test_a_queued_job_reserves_no_start_time_after_its_expiry(store: Store) -> N
     assert row(store, stale.id).state is State.HELD
 
 
-def test_expired_jobs_leave_the_burst_of_their_key_to_the_next(store: Store) -> None:
+def test_expired_jobs_do_not_use_the_burst_of_their_key(store: Store) -> None:
     worker, limits = join_worker(store), mail(rate=Limit("1/m", burst=2, key=lambda customer: customer))
     jobs = put(store, *(job(arguments={"customer": 7}, expires=expires) for expires in (SECOND, SECOND, None, None)))
     assert ids(reserve(store, worker, 1000, limits).claimed) == [each.id for each in jobs[2:]]
@@ -82,7 +82,7 @@ def test_a_handover_passes_over_held_jobs_that_are_about_to_expire(store: Store)
     assert hand_over_before_expiry(store, join_worker(store)) == [fresh.id]
 
 
-def test_a_limit_goes_on_after_a_handover_that_passed_over_every_job(store: Store) -> None:
+def test_a_limit_still_admits_jobs_after_a_handover_that_passed_over_every_job(store: Store) -> None:
     worker, now = join_worker(store), NOW + 990 * MS
     put(store, job(), job(expires=SECOND))
     assert hand_over_before_expiry(store, worker) == []

@@ -9,7 +9,7 @@ from rota.stores.redis.records import is_plain
 from rota.stores.shared.chunks import BASIC_FIELDS, has_options
 from rota.stores.sql.rows import insert_call
 
-JOB = NewJob("01a2b22c-1206-7b08-95fd-abe685e7a629", "task", "default", "{}")
+JOB = NewJob("01a2b22c-1206-7b08-95fd-abe685e7a629", task="task", queue="default", args="{}")
 PATHS = {
     "single": (lambda job: not has_options(job), ["key", "key_waiting", "context"]),
     "alike": (lambda job: insert_call([job], None)[0] == "insert_alike", ["key_waiting", "context"]),

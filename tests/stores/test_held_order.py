@@ -1,4 +1,4 @@
-"""A claim that reserves start times leaves those of held jobs to them."""
+"""A claim does not reserve the start times that held jobs are waiting for."""
 
 from __future__ import annotations
 
@@ -33,7 +33,9 @@ def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store)
     worker, fast = join_worker(store), mail(rate="50/s")
     jobs = [each.id for each in put(store, *(job() for _ in range(10)))]
     assert reserve(store, worker, fast, 0, slots=10) == jobs[:6]
-    store.admit(ClaimRequest(worker, (), 1, 1, starts=1), fast, NOW + SECOND)  # requeues one job, for a worker with one slot
+    store.admit(
+        ClaimRequest(worker, (), limit=1, slots=1, starts=1), fast, NOW + SECOND
+    )  # requeues one job, for a worker with one slot
     put(store, job(), now=NOW + 1)
     assert reserve(store, worker, fast, 1000) == jobs[6:7]
     assert reserve(store, worker, fast, 1000, slots=3) == jobs[7:]
@@ -42,7 +44,7 @@ def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store)
 def test_new_jobs_use_the_rate_that_a_recheck_of_one_job_at_a_time_would_waste(store: Store) -> None:
     worker, limits = join_worker(store), mail(rate=Limit("100/s", burst=10, cost=lambda: 5))
     _, _, held, _ = put(store, *(job(fair="a") for _ in range(4)))
-    store.admit(ClaimRequest(worker, ("default",), 8, 8), limits, NOW)
+    store.admit(ClaimRequest(worker, ("default",), limit=8, slots=8), limits, NOW)
     [new] = put(store, job(fair="a"), now=NOW + 1)
     assert reserve(store, worker, limits, 1000, rotation=Rotation(by_key=True)) == [held.id, new.id]
 
@@ -56,12 +58,12 @@ def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:
 
 
 @pytest.mark.parametrize("obstacle", ["another queue", "skipped task"])
-def test_a_held_job_that_the_worker_cannot_run_blocks_nobody(store: Store, obstacle: str) -> None:
+def test_a_held_job_that_the_worker_cannot_run_blocks_no_other_job(store: Store, obstacle: str) -> None:
     partner = {"rate": Limit("5/s", name="partner")}
     worker, limits = join_worker(store), DeclaredLimits({"mail": partner, "post": partner})
     queue, skip = ("other", {}) if obstacle == "another queue" else ("default", {"default": ("post",)})
     put(store, *(job("post", queue=queue) for _ in range(9)))
-    assert store.admit(ClaimRequest(worker, (queue,), 9, 9, starts=9), limits, NOW).held == 8
+    assert store.admit(ClaimRequest(worker, (queue,), limit=9, slots=9, starts=9), limits, NOW).held == 8
     new = put(store, job(), job(), now=NOW + 1)
     claimed = [id for ms in (110, 150, 350) for id in reserve(store, worker, limits, ms, skip_tasks=skip)]
     assert claimed == [each.id for each in new]

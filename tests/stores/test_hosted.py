@@ -54,7 +54,7 @@ def test_a_limit_on_the_size_of_a_request_is_no_outage():
     assert provider_limit("Redis", "max request size exceeded. Limit: 1048576 bytes") is None
 
 
-def test_an_unknown_error_ends_a_starting_worker_only_in_a_burst(redis_server, caplog):
+def test_an_unknown_error_at_startup_stops_only_a_burst_worker(redis_server, caplog):
     def reject_commands(link):  # the driver sends several at once
         error = b"-ERR upstream is having a moment\r\n"
         link.on_request = lambda data: link.reject(error * len(re.findall(rb"\*\d+\r\n\$", data)))
@@ -99,7 +99,7 @@ def test_a_finished_step_and_a_result_outlast_unknown_errors(redis_server):
             assert (job.wait(PATIENCE).result(), len(calls)) == (7, 1)
 
 
-def test_an_enqueue_leaves_a_connection_to_a_former_postgres_primary(postgres_server):
+def test_an_enqueue_replaces_a_connection_to_a_former_postgres_primary(postgres_server):
     with postgres_server.schema() as url, Rota(url) as app:
         app.send("t")
         database = app.store._database
@@ -108,7 +108,7 @@ def test_an_enqueue_leaves_a_connection_to_a_former_postgres_primary(postgres_se
         assert app.task(name="u")(lambda: None).enqueue().refresh().status == "queued"
 
 
-def test_an_enqueue_leaves_a_connection_to_a_former_redis_primary(redis_server):
+def test_an_enqueue_replaces_a_connection_to_a_former_redis_primary(redis_server):
     with proxied(redis_server) as proxy, Rota(proxy.url) as app:
         app.send("t")
         proxy.links[0].reject(b"-READONLY You can't write against a read only replica.\r\n")

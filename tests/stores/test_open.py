@@ -1,4 +1,4 @@
-"""Finding the store for a URL, cheaply and with clear words when there is none."""
+"""`open_store` finds the store for a URL without needless imports, or raises an error that names the problem."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_a_url_without_a_scheme_is_refused() -> None:
         open_store("jobs.db")
 
 
-def test_a_url_of_sqlalchemys_is_refused_with_what_to_write() -> None:
+def test_a_sqlalchemy_url_is_refused_with_the_correct_scheme() -> None:
     with pytest.raises(ConfigError, match=r"postgresql\+pygresql://.*write postgresql://"):
         open_store("postgresql+pygresql://localhost/jobs")
 
@@ -57,7 +57,7 @@ def test_a_password_is_not_shown() -> None:
 
 
 @pytest.mark.slow
-def test_a_missing_driver_is_named_with_what_to_install() -> None:
+def test_a_missing_driver_is_reported_with_the_package_to_install() -> None:
     code = """if True:
         import sys
         sys.modules["psycopg"] = None

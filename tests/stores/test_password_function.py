@@ -1,4 +1,4 @@
-"""The `password` option: a function that is asked at each new connection."""
+"""The `password` option is a function that is called for each new connection."""
 
 from __future__ import annotations
 

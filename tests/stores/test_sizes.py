@@ -1,4 +1,4 @@
-"""What a store does beyond the bounds at which a call gives up, estimates or changes its query."""
+"""Stores stay correct beyond the sizes at which a call stops early, estimates or changes its query."""
 
 import pytest
 
@@ -19,7 +19,7 @@ on_sql = pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=T
 
 
 @on_sql
-def test_a_prune_deletes_a_bounded_number_of_kept_outcomes_and_the_next_goes_on(store_url, monkeypatch):
+def test_a_prune_deletes_a_bounded_number_of_kept_outcomes_and_the_next_prune_continues(store_url, monkeypatch):
     monkeypatch.setattr("rota.stores.sql.retention.store._KEPT_PAGE", 2)
     monkeypatch.setattr("rota.stores.sql.retention.store._MAX_KEPT_PAGES", 2)
     with Rota(store_url, keep_succeeded=0) as app:
@@ -30,7 +30,7 @@ def test_a_prune_deletes_a_bounded_number_of_kept_outcomes_and_the_next_goes_on(
         app.drain()
         left = []
         for _ in range(2):
-            app.store.prune({}, 10)
+            app.store.prune({}, limit=10)
             left.append(sum(app.store.kept_outcome(job.id) is not None for job in parents))
     assert left == [1, 0]
 
@@ -59,10 +59,13 @@ def test_a_search_scans_all_jobs_when_the_indexes_are_too_large_to_read(app, mon
 
 
 def workers(names):
-    return [WorkerRow(name, name, "here", 1, None, [], 1, 1, "1") for name in names]
+    return [
+        WorkerRow(name, name=name, host="here", pid=1, queues=None, tasks=[], concurrency=1, lease=1, version="1")
+        for name in names
+    ]
 
 
-def test_the_name_of_a_worker_replaces_an_older_one_and_is_not_shown_for_it(app, monkeypatch):
+def test_a_workers_name_that_overwrites_another_is_not_shown_for_the_other_worker(app, monkeypatch):
     monkeypatch.setattr("rota.stores.shared.worker_names._ROWS", 1)
     for worker in workers("ab"):
         series_table(app.store).put(name_row(worker))
@@ -83,7 +86,7 @@ def test_the_retrying_jobs_of_a_task_are_partial_if_not_all_waiting_jobs_were_ex
     for count in (2, 1):
         broken.enqueue_many([()] * count)
         app.drain()
-        found.append(app.store.failures_of(["broken"], None, 10, retrying=True))
+        found.append(app.store.failures_of(["broken"], queue=None, each=10, retrying=True))
     assert [(len(jobs), isinstance(jobs, Partial)) for jobs in found] == [(2, False), (2, True)]
 
 

@@ -1,4 +1,4 @@
-"""Random operations do to every store what they do to the reference."""
+"""Random operations have the same effect on every store as on the reference model."""
 
 import pytest
 
@@ -18,7 +18,7 @@ def part(request: pytest.FixtureRequest) -> int:
 
 @pytest.mark.timeout(600)  # where stores differ, making the example small takes its time
 @pytest.mark.parametrize(("examples", "steps"), [(20, 40), only_full(200, 12), only_full(100, 40)])
-def test_random_operations_do_to_a_store_what_they_do_to_the_reference(
+def test_a_store_matches_the_reference_model_under_random_operations(
     store: Store, examples: int, steps: int, part: int
 ) -> None:
     compare(store, examples // part, steps)
@@ -26,5 +26,7 @@ def test_random_operations_do_to_a_store_what_they_do_to_the_reference(
 
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("examples", "steps"), [(15, 50), only_full(150, 15), only_full(40, 50)])
-def test_limits_hold_whatever_happens_and_keep_nobody_for_nothing(store: Store, examples: int, steps: int, part: int) -> None:
+def test_limits_are_enforced_and_hold_no_job_needlessly_under_random_operations(
+    store: Store, examples: int, steps: int, part: int
+) -> None:
     keep_limits(store, examples // part, steps)

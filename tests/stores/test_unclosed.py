@@ -1,4 +1,4 @@
-"""A program that ends without `app.close()`, and forks of it, leave nothing that is complained of."""
+"""A program that exits without `app.close()` causes no resource warnings, and neither do its forks."""
 
 from __future__ import annotations
 
@@ -53,7 +53,9 @@ greet.enqueue_many([()] * 3)
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 @pytest.mark.full(unless="postgres")
-def test_nothing_is_left_open_at_its_end(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_a_program_that_exits_without_closing_its_app_prints_no_warning(
+    kind: str, request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
     with ready_url(kind, request, tmp_path) as url:
         ended = subprocess.run(
             [sys.executable, "-X", "dev", "-W", "ignore:This process:DeprecationWarning", "-c", PROGRAM, url],
@@ -62,8 +64,10 @@ def test_nothing_is_left_open_at_its_end(kind: str, request: pytest.FixtureReque
             text=True,
             check=False,
         )
-    said = [line for line in ended.stderr.splitlines() if not line.startswith(("rota: ran greet", "rota: the embedded worker"))]
-    assert (ended.returncode, said) == (0, [])
+    unexpected_lines = [
+        line for line in ended.stderr.splitlines() if not line.startswith(("rota: ran greet", "rota: the embedded worker"))
+    ]
+    assert (ended.returncode, unexpected_lines) == (0, [])
 
 
 def held_open(file: Path) -> int:
@@ -72,7 +76,7 @@ def held_open(file: Path) -> int:
     return sum(str(link).startswith(str(file)) for link in links)
 
 
-def test_a_file_is_closed_at_the_end_unless_a_thread_is_busy_with_it(tmp_path: Path) -> None:
+def test_a_sqlite_file_is_closed_at_exit_unless_a_transaction_is_using_it(tmp_path: Path) -> None:
     """Which an interpreter does by itself, and from Python 3.13 on complains of."""
     file = tmp_path / "jobs.db"
     with Rota(f"sqlite:///{file}") as app:

@@ -140,7 +140,7 @@ def later(store, store_url):
 
 @pytest.mark.parametrize("options", [{}, {"key": "k"}], ids=["plain", "keyed"])
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_job_keeps_them_through_every_outcome_and_a_retry(store, later, options):
+def test_a_job_keeps_unknown_fields_through_every_outcome_and_a_retry(store, later, options):
     worker, id = join(store), queued(store, max_attempts=9, **options)
     later.add("jobs", id)
     for outcome in (Again(BROKEN, 0), Snoozed(0), Released("stopped"), Failed(BROKEN), Succeeded("1")):
@@ -154,7 +154,7 @@ def test_a_job_keeps_them_through_every_outcome_and_a_retry(store, later, option
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_job_keeps_them_through_a_debounce(store, later):
+def test_a_job_keeps_unknown_fields_through_a_debounce(store, later):
     debounced = {"key": "k", "key_waiting": True, "replace": True}
     later.add("jobs", id := queued(store, **debounced))
     put(store, new(priority=3, **debounced))
@@ -162,7 +162,7 @@ def test_a_job_keeps_them_through_a_debounce(store, later):
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_link_keeps_them(store, later):
+def test_a_link_keeps_unknown_fields(store, later):
     worker, parent = join(store), queued(store)
     child = queued(store, after=(Dependency(parent),))
     later.add("links", child)
@@ -172,15 +172,15 @@ def test_a_link_keeps_them(store, later):
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_task_keeps_them(store, later):
-    store.declare([task := TaskRow("t", "q", 0, 5)])
+def test_a_task_keeps_unknown_fields(store, later):
+    store.declare([task := TaskRow("t", queue="q", priority=0, max_attempts=5)])
     later.add("tasks")
     store.declare([task := replace(task, priority=3)])
     assert (store.declared("t"), later.has("tasks")) == (task, True)
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_worker_keeps_them(store, later):
+def test_a_worker_keeps_unknown_fields(store, later):
     worker = join(store)
     later.add("workers")
     store.retire(worker)
@@ -188,7 +188,7 @@ def test_a_worker_keeps_them(store, later):
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_pause_keeps_them(store, later):
+def test_a_pause_keeps_unknown_fields(store, later):
     store.pause("q")
     later.add("queues")
     store.pause("q", span=MINUTE)
@@ -196,7 +196,7 @@ def test_a_pause_keeps_them(store, later):
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_declared_schedule_keeps_them(store, later):
+def test_a_declared_schedule_keeps_unknown_fields(store, later):
     store.put_schedules([(None, DUE)])
     later.add("schedules")
     assert store.enqueue_periodic(DUE, FIRED, new(), NOW)
@@ -208,8 +208,8 @@ NULLABLE = [name for name, hint in get_type_hints(ScheduleRow).items() if type(N
 
 
 @pytest.mark.slow(unless="sqlite|redis")
-def test_a_stored_schedule_keeps_them(store, later):
-    schedule = StoredSchedule(DUE, NewJob("", DUE.task, "q", "{}"), MINUTE)
+def test_a_stored_schedule_keeps_unknown_fields(store, later):
+    schedule = StoredSchedule(DUE, NewJob("", task=DUE.task, queue="q", args="{}"), MINUTE)
     store.change_schedule(schedule.key, lambda found, _: replace(found, stored=schedule))
     record = later.stored()
     record["colour"], record["state"]["colour"], record["job"]["colour"] = "red", "green", {"blue": None}

@@ -67,7 +67,7 @@ def test_options_in_a_sqlite_url_take_effect() -> None:
         ("Memory:// ", "memory://"),
     ],
 )
-def test_urls_of_other_libraries(typed: str, clean: str) -> None:
+def test_urls_in_the_style_of_other_libraries_are_normalized(typed: str, clean: str) -> None:
     with closing(open_store(typed)) as store:  # does not connect
         assert store.url == clean
 

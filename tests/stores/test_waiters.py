@@ -44,7 +44,7 @@ def watched(app, job):
 
 
 @pytest.mark.parametrize("end", ["succeeded", "failed", "cancelled", "expired"])
-def test_every_end_wakes_the_waiter(app, no_checks, end):
+def test_every_final_state_wakes_the_waiter(app, no_checks, end):
     app.task(lambda: 1 / (end != "failed"), name="divide", max_attempts=1)
     job = app.named("divide").using(expires=0.001 if end == "expired" else None).enqueue()
     with watched(app, job) as waiter:
@@ -55,7 +55,7 @@ def test_every_end_wakes_the_waiter(app, no_checks, end):
             assert job.refresh().status == ("cancelled" if end == "expired" else end)
 
 
-def test_other_jobs_and_failed_attempts_wake_nobody(app, no_checks):
+def test_other_jobs_and_failed_attempts_wake_no_waiter(app, no_checks):
     app.task(lambda: 1 / 0, name="fails")
     app.task(lambda: None, name="other")
     job = app.send("fails")
@@ -113,7 +113,7 @@ def test_a_wait_outlasts_closing_the_app(store_url):
         assert waiting.result(30).status is State.CANCELLED
 
 
-def test_the_thread_ends_when_nobody_waits_and_starts_again(app, monkeypatch):
+def test_the_watch_thread_stops_without_waiters_and_restarts_for_the_next(app, monkeypatch):
     monkeypatch.setattr(waiters, "_IDLE_TIMEOUT", 0.05)
     for _ in range(2):
         with watched(app, app.send("later")):

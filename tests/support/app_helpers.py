@@ -1,4 +1,4 @@
-"""Short words for what many tests of the app need."""
+"""Small helpers that many tests of the app share."""
 
 from __future__ import annotations
 
@@ -52,7 +52,9 @@ def decorator_without_wraps(function: Callable[..., Any]) -> Callable[..., Any]:
 def joined(app: Rota, seconds: float = 60, queues: list[str] | None = None, tasks: list[str] | None = None) -> str:
     """The id of a worker that joins now, with a lease of so many seconds, and does nothing."""
     known = sorted(app.tasks) if tasks is None else tasks
-    row = WorkerRow(new_id(), "w", "here", 1, queues, known, 1, int(seconds * SECOND), "1")
+    row = WorkerRow(
+        new_id(), "w", host="here", pid=1, queues=queues, tasks=known, concurrency=1, lease=int(seconds * SECOND), version="1"
+    )
     app.store.join(row, app.now())
     return row.id
 

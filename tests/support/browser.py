@@ -1,4 +1,4 @@
-"""A real browser for tests: one for the whole session, and visitors who know nothing of each other.
+"""A real browser for tests: one for the whole session, with an isolated context for each visitor.
 
 Where a test fails, its report has what each page showed and where the pictures of it are.
 """

@@ -30,11 +30,11 @@ def installed(root: Path, package: str, remedy: str, platform: str = "") -> Path
 
 def _got(made: Path, root: Path, package: str, remedy: str, platform: str) -> Path:
     # What was downloaded stays, for the next package or the next try.
-    told = [package, str(made), str(root), str(root.parent / "cache"), platform]
+    arguments = [package, str(made), str(root), str(root.parent / "cache"), platform]
     try:
         # In a process of its own, which can be given up, and whose threads do not stay with the tests.
         subprocess.run(
-            [sys.executable, "-m", "support.conda_forge", *told],
+            [sys.executable, "-m", "support.conda_forge", *arguments],
             cwd=Path(__file__).parents[1],
             capture_output=True,
             text=True,

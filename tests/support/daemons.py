@@ -1,4 +1,4 @@
-"""Programs that run beside the tests: a directory each, and nothing of them is left, however the tests end."""
+"""Background programs for the tests: each has a directory, and is cleaned up however the tests end."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Daemon:
             self._process = subprocess.Popen(
                 command, cwd="/", stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True
             )
-        self._tell(str(self._process.pid))
+        self._send_to_guard(str(self._process.pid))
         try:
             eventually(lambda: not self.running or answers(), within=PATIENCE)
         except Exception as error:
@@ -66,13 +66,13 @@ class Daemon:
         except subprocess.TimeoutExpired:
             self.kill()
             raise self._failed(f"did not stop within {PATIENCE:g} s") from None
-        self._tell("none")
+        self._send_to_guard("none")
 
     def kill(self) -> None:
         process = self._there()
         os.killpg(process.pid, signal.SIGKILL)
         process.wait()
-        self._tell("none")
+        self._send_to_guard("none")
 
     def pause(self) -> None:
         process = self._there()
@@ -102,7 +102,7 @@ class Daemon:
             raise RuntimeError(f"the server is not running; its log says:\n{self.log}")
         return self._process
 
-    def _tell(self, word: str) -> None:
+    def _send_to_guard(self, word: str) -> None:
         """Have the guard know which processes to end."""
         assert self._guard.stdin is not None
         self._guard.stdin.write(f"{word}\n")

@@ -53,7 +53,7 @@ class Program:
             (work / folder).mkdir(parents=True)
         (work / "status").write_bytes(self.present.read_bytes())
         (work / "sources").write_text(self._sources(work))
-        told = {
+        apt_options = {
             "Dir::State": work / "state",
             "Dir::State::status": work / "status",
             "Dir::Cache": work / "cache",
@@ -63,8 +63,8 @@ class Program:
             "Acquire::Retries": 3,
         }
         if os.geteuid() == 0:
-            told["APT::Sandbox::User"] = "root"
-        apt = ["apt-get", "-qq", *(part for name, value in told.items() for part in ("-o", f"{name}={value}"))]
+            apt_options["APT::Sandbox::User"] = "root"
+        apt = ["apt-get", "-qq", *(part for name, value in apt_options.items() for part in ("-o", f"{name}={value}"))]
         self._run([*apt, "update"], work)
         self._run([*apt, *self.wanted], work)
         for package in sorted([*work.glob("*.deb"), *work.glob("cache/archives/*.deb")]):

@@ -1,4 +1,4 @@
-"""Connections of a body's own to the store's database, with a table for what bodies do there."""
+"""A task's own connections to the store's database, with a table for its side effects."""
 
 from __future__ import annotations
 

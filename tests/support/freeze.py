@@ -1,4 +1,4 @@
-"""Stops processes in the midst of what they do, as a paused container or a machine that sleeps does."""
+"""Freezes processes in the middle of their work, like a paused container or a sleeping machine."""
 
 from __future__ import annotations
 

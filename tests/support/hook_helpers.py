@@ -9,12 +9,11 @@ from typing import Any
 
 from rota import CurrentJob, Rota, Task
 
-said: ContextVar[str] = ContextVar("said", default="nothing")
-Body = Callable[[], Any]
+marker: ContextVar[str] = ContextVar("marker", default="nothing")
 
 
 def work(app: Rota, task: Task[..., Any, Any]) -> str:
-    """Run one job of the task, and say how it ended."""
+    """Run one job of the task, and return how it ended."""
     job = task.enqueue()
     if not app.eager:
         app.drain()
@@ -22,40 +21,40 @@ def work(app: Rota, task: Task[..., Any, Any]) -> str:
     return f"{job.status}: {job.reason}" if job.reason else job.status.value
 
 
-def sync_and_async_tasks(app: Rota, body: Body, **options: Any) -> list[Task[..., Any, Any]]:
-    """Declare a sync task and an async task that both call `body`."""
+def sync_and_async_tasks(app: Rota, function: Callable[[], Any], **options: Any) -> list[Task[..., Any, Any]]:
+    """Declare a sync task and an async task that both call `function`."""
 
     async def coroutine() -> Any:
         await asyncio.sleep(0)
-        return body()
+        return function()
 
     def plain() -> Any:
-        return body()
+        return function()
 
     return [app.task(name="plain", **options)(plain), app.task(name="coroutine", **options)(coroutine)]
 
 
-def around_hooks(name: str, told: list[str]) -> list[Any]:
+def around_hooks(name: str, calls: list[str]) -> list[Any]:
     """The same hook as a generator function and as an asynchronous one."""
 
     def plain(job: CurrentJob) -> Iterator[None]:
-        told.append(f"{name} in")
-        token = said.set(f"{said.get()} {name}")
+        calls.append(f"{name} in")
+        token = marker.set(f"{marker.get()} {name}")
         try:
             yield
         finally:
-            said.reset(token)
-            told.append(f"{name} out")
+            marker.reset(token)
+            calls.append(f"{name} out")
 
     async def coroutine(job: CurrentJob) -> AsyncIterator[None]:
         await asyncio.sleep(0)
-        told.append(f"{name} in")
-        token = said.set(f"{said.get()} {name}")
+        calls.append(f"{name} in")
+        token = marker.set(f"{marker.get()} {name}")
         try:
             yield
         finally:
             await asyncio.sleep(0)
-            said.reset(token)
-            told.append(f"{name} out")
+            marker.reset(token)
+            calls.append(f"{name} out")
 
     return [plain, coroutine]

@@ -1,4 +1,4 @@
-"""Tasks whose bodies run in a process of their own, which imports this module."""
+"""Isolated tasks, whose processes import this module."""
 
 import logging
 import os

@@ -1,4 +1,4 @@
-"""Tasks for processes of their own that never get to a body: there, the import of this module does not end."""
+"""Isolated tasks that never start, because the import of this module hangs in their processes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A Rota with more migrations than there are, and tables that it made."""
+"""A Rota with additional migrations, and the tables that it creates."""
 
 from __future__ import annotations
 

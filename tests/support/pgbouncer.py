@@ -86,11 +86,11 @@ class Bouncer:
             start_new_session=True,
         )
         try:
-            eventually(lambda: self.say("show version"))
+            eventually(lambda: self.admin_command("show version"))
         except Exception as error:
             raise RuntimeError(f"PgBouncer does not start: {self.log()}") from error
 
-    def say(self, command: str) -> list[tuple[object, ...]]:
+    def admin_command(self, command: str) -> list[tuple[object, ...]]:
         """A command to its console, such as `RECONNECT`."""
         with psycopg.connect(self.url("pgbouncer"), autocommit=True) as console:
             cursor = psycopg.ClientCursor(console)

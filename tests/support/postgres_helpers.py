@@ -1,4 +1,4 @@
-"""Short ways into a store in Postgres, for tests of what is its alone."""
+"""Shortcuts into a Postgres store, for tests of Postgres-specific behaviour."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ def job(**fields: object) -> NewJob:
 
 
 def worker(store: Store) -> str:
-    row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
+    row = WorkerRow(new_id(), "w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version="1")
     store.join(row)
     return row.id
 

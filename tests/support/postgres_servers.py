@@ -43,7 +43,7 @@ SETTINGS = {
     "max_wal_size": "256MB",
 }
 
-ROOM = 4_000_000_000
+MIN_FREE_BYTES = 4_000_000_000
 """Bytes that must be free in memory for servers to be kept there."""
 
 
@@ -108,8 +108,8 @@ class PostgresServer:
         try:
             self._run("pg_ctl", "-w", "-D", str(self.data), "-l", str(log), "-o", f"-k {self.directory} {options}", "start")
         except RuntimeError as error:
-            said = log.read_text() if log.exists() else "nothing"
-            raise RuntimeError(f"{error}\nThe server's log says:\n{said}") from error
+            logged = log.read_text() if log.exists() else "nothing"
+            raise RuntimeError(f"{error}\nThe server's log says:\n{logged}") from error
 
     def stop(self, mode: Literal["fast", "immediate"] = "fast") -> None:
         self._run("pg_ctl", "-w", "-m", mode, "-D", str(self.data), "stop")
@@ -253,7 +253,7 @@ class PostgresServer:
             "select pid, datname || ' ' || application_name || ': ' || left(query, 200) from pg_stat_activity"
             " where backend_type = 'client backend' and pid <> pg_backend_pid()"
         ).fetchall()
-        return {int(str(pid)): str(said) for pid, said in rows}
+        return {int(str(pid)): str(text) for pid, text in rows}
 
     def _admin(self) -> psycopg.Connection[tuple[object, ...]]:
         """A connection that is kept, since a new one takes ten times as long as a question; a new one if it was cut off."""
@@ -397,6 +397,6 @@ def _run(installation: Installation, program: str, *arguments: str) -> None:
 def quick_folder() -> str | None:
     """Where there is room for it, memory: `fsync` is waited for there too, and no test cuts the power."""
     memory = Path("/dev/shm")
-    if os.access(memory, os.W_OK) and shutil.disk_usage(memory).free > ROOM:
+    if os.access(memory, os.W_OK) and shutil.disk_usage(memory).free > MIN_FREE_BYTES:
         return str(memory)
     return None

@@ -1,4 +1,4 @@
-"""A task that sees a carried variable in a process of its own."""
+"""An isolated task that reads a propagated context variable."""
 
 from __future__ import annotations
 
@@ -11,5 +11,5 @@ app = Rota("sqlite:///never", context=[tenant])
 
 
 @app.task(isolated=True, keep_result=True)
-def tell() -> str:
+def current_tenant() -> str:
     return tenant.get("nobody")

@@ -1,4 +1,4 @@
-"""A task for a process of its own that takes longer to import this module than the body may run."""
+"""An isolated task whose process takes longer to import this module than the task's timeout."""
 
 from __future__ import annotations
 

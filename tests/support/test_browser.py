@@ -1,4 +1,4 @@
-"""The browser that tests of pages use: what it shows, what it keeps apart, and what it says where a test fails."""
+"""The browser for page tests: what it shows, how it isolates visitors, and what it reports when a test fails."""
 
 from __future__ import annotations
 
@@ -69,14 +69,14 @@ def site() -> Iterator[str]:
         serving.join()
 
 
-def test_a_page_does_what_it_does_for_a_person(page: Page) -> None:
+def test_a_page_responds_to_typing_and_clicks(page: Page) -> None:
     page.set_content(GREETING)
     page.get_by_label("Name").fill("Ada")
     page.get_by_role("button", name="Say").click()
     expect(page.get_by_role("status")).to_have_text("Good day, Ada")
 
 
-def test_a_visitor_is_known_again_and_no_other_is(visits: Visits, site: str) -> None:
+def test_each_visitor_keeps_its_own_cookies(visits: Visits, site: str) -> None:
     one, other = visits.page(), visits.page()
     one.goto(site)
     one.reload()
@@ -100,7 +100,7 @@ def test_the_accessibility_check_finds_low_contrast_in_dark_mode(page: Page) -> 
         accessible(page)
 
 
-def test_a_loop_runs_between_tests_of_pages(driven: Driven) -> None:
+def test_an_asyncio_loop_can_run_between_page_tests(driven: Driven) -> None:
     async def answer() -> str:
         return "here"
 
@@ -114,18 +114,18 @@ def test_a_failure_is_reported_with_what_the_page_showed(tmp_path: Path) -> None
     (tmp_path / "test_shop.py").write_text(FAILING)
     here = {"PYTHONPATH": str(Path(__file__).parents[1]), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
     command = [sys.executable, "-m", "pytest", "-p", "support.browser", "--rootdir", str(tmp_path), str(tmp_path)]
-    said = subprocess.run(
+    output = subprocess.run(
         command, cwd=tmp_path, env=os.environ | here, capture_output=True, text=True, check=False, timeout=100
     ).stdout
-    assert "1 failed, 1 passed, 1 error" in said
-    assert "A shop\n\nNothing is left" in said
-    assert "about:blank: nothing is not defined" in said
-    [picture] = map(Path, re.findall(r"A picture of it: (\S+)", said))
+    assert "1 failed, 1 passed, 1 error" in output
+    assert "A shop\n\nNothing is left" in output
+    assert "about:blank: nothing is not defined" in output
+    [picture] = map(Path, re.findall(r"A picture of it: (\S+)", output))
     assert picture.read_bytes().startswith(b"\x89PNG")
     picture.unlink()
 
 
-def test_a_chromium_of_the_machine_is_taken_first(tmp_path: Path) -> None:
+def test_an_installed_chromium_is_preferred(tmp_path: Path) -> None:
     own = tmp_path / NAMES[-1]
     own.touch(mode=0o755)
     assert chromium(str(tmp_path)).path == own

@@ -1,4 +1,4 @@
-"""A folder that tests need is made by one of them, and whole."""
+"""A folder that tests share is created by one of them, atomically."""
 
 from __future__ import annotations
 

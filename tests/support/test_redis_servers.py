@@ -1,4 +1,4 @@
-"""The Valkeys and Redises that other tests use: what they keep, how they fail, and that nothing of them is left over."""
+"""The Valkey and Redis servers that other tests use: what they persist, how they fail, and that they are cleaned up."""
 
 from __future__ import annotations
 
@@ -62,12 +62,12 @@ def read(server: RedisServer, key: str) -> str | None:
 
 @pytest.mark.timeout(FETCHING)
 @pytest.mark.parametrize("version", [version if version == NEWEST else only_full(version) for version in VERSIONS])
-def test_a_server_is_of_the_version_that_was_asked_for(version: str) -> None:
+def test_a_server_has_the_requested_version(version: str) -> None:
     with serving(version) as server, redis.Redis.from_url(server.url()) as client:
         assert client.ping()
-        told = server.info("server")
-        name = told.get("server_name", "redis")
-        number = told[f"{name}_version"].split(".")
+        info = server.info("server")
+        name = info.get("server_name", "redis")
+        number = info[f"{name}_version"].split(".")
     assert version == f"{name}-{number[0]}.{number[1]}"
 
 
@@ -79,13 +79,13 @@ def test_a_server_keeps_what_it_acknowledged_when_it_is_killed() -> None:
         assert read(server, "word") == "kept"
 
 
-def test_a_version_that_is_not_to_be_had_is_an_error() -> None:
+def test_an_unavailable_version_is_an_error() -> None:
     with pytest.raises(ValueError, match=r"there is no 'redis-5\.0' to be had; there are redis-6\.2"):
         program("redis-5.0")
 
 
 @pytest.mark.full
-def test_a_package_that_is_not_to_be_had_is_an_error() -> None:
+def test_an_unavailable_package_is_an_error() -> None:
     with pytest.raises(
         RuntimeError, match=r"the tests need redis-server 0\.1\.\*, .* No candidates were found .*: look elsewhere"
     ):
@@ -113,7 +113,7 @@ def test_a_server_has_the_settings_that_it_was_made_with() -> None:
         assert read(server, "word") is None
 
 
-def test_a_paused_server_returns_once_it_is_resumed(server: RedisServer) -> None:
+def test_a_paused_server_responds_once_it_is_resumed(server: RedisServer) -> None:
     write(server, "word", "before")
     server.pause()
     with server.client(socket_timeout=0.1) as client, pytest.raises(redis.TimeoutError):
@@ -160,7 +160,7 @@ def test_nothing_is_left_of_a_server_whose_owner_was_killed() -> None:
     eventually(lambda: not Path(directory).exists())
 
 
-def test_clients_are_seen_and_cut_off(server: RedisServer) -> None:
+def test_clients_can_be_listed_and_disconnected(server: RedisServer) -> None:
     with redis.Redis.from_url(server.url(), client_name="worker") as client, client.pubsub() as listener:
         listener.subscribe("news")
         client.set("word", "written")
@@ -171,14 +171,14 @@ def test_clients_are_seen_and_cut_off(server: RedisServer) -> None:
         assert server.clients() == {}
 
 
-def test_a_password_is_asked_for(primary: RedisServer) -> None:
+def test_a_server_requires_its_password(primary: RedisServer) -> None:
     with redis.Redis.from_url(primary.url()) as client:
         assert client.ping()
     with redis.Redis.from_url(primary.url(password="wrong")) as client, pytest.raises(redis.AuthenticationError):
         client.ping()
 
 
-def test_users_may_do_what_their_rules_report() -> None:
+def test_users_may_do_only_what_their_acl_rules_allow() -> None:
     with (
         serving(users={"reader": "on >word ~* +get"}) as server,
         redis.Redis.from_url(server.url(user="reader", password="word"), protocol=2) as client,
@@ -189,7 +189,7 @@ def test_users_may_do_what_their_rules_report() -> None:
             client.set("word", "overwritten")
 
 
-def test_a_server_with_tls_shows_a_certificate() -> None:
+def test_a_server_with_tls_presents_a_certificate() -> None:
     with serving(listen="tls") as server:
         with redis.Redis.from_url(server.url(database=3)) as client:
             client.set("word", "sealed")
@@ -199,7 +199,7 @@ def test_a_server_with_tls_shows_a_certificate() -> None:
             distrustful.ping()
 
 
-def test_a_version_without_tls_reports_it() -> None:
+def test_a_version_without_tls_fails_to_start_with_a_clear_error() -> None:
     with closing(RedisServer("valkey-9.1", listen="tls")) as server, pytest.raises(RuntimeError, match="Failed finding TLS"):
         server.start()
 
@@ -227,7 +227,7 @@ def test_a_replica_of_a_server_without_a_port_is_an_error(server: RedisServer) -
         RedisServer(primary=server)
 
 
-def test_a_sentinel_has_a_replica_take_over(primary: RedisServer, replica: RedisServer) -> None:
+def test_a_sentinel_promotes_the_replica(primary: RedisServer, replica: RedisServer) -> None:
     with closing(Sentinel(primary)) as sentinel:
         sentinel.start()
         eventually(lambda: sentinel.replicas() == 1)
@@ -243,7 +243,7 @@ def test_a_sentinel_has_a_replica_take_over(primary: RedisServer, replica: Redis
             assert client.get("word") == b"copied"
 
 
-def test_a_cluster_of_one_has_every_slot_after_a_restart_too() -> None:
+def test_a_single_node_cluster_has_every_slot_even_after_a_restart() -> None:
     with serving(listen="tcp", cluster_enabled="yes") as server:
         with redis.RedisCluster.from_url(server.url()) as client:
             client.set("word", "kept")
@@ -261,7 +261,7 @@ def server_side(server: RedisServer, script: str, *keys: str) -> object:
         return client.eval(script, len(keys), *keys)
 
 
-def test_a_port_that_is_taken_is_not_free(primary: RedisServer) -> None:
+def test_free_port_skips_a_port_in_use(primary: RedisServer) -> None:
     assert primary.port not in {free_port() for _ in range(50)}
 
 

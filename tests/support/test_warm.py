@@ -1,4 +1,4 @@
-"""A forked program cannot be told from one that a new interpreter runs, except by its imports."""
+"""A forked program behaves like one in a new interpreter, except for its imports."""
 
 import os
 import signal

@@ -1,4 +1,4 @@
-"""Stores that have something of everything, for moves from one to another, and all that a store has."""
+"""Stores with data of every kind, for transfers between stores, and a snapshot of all that a store holds."""
 
 from __future__ import annotations
 
@@ -144,8 +144,18 @@ def _lose(app: Rota) -> None:
     """Have a worker's lease run out while it runs a job, in a place of a limit."""
     store = app.store
     then = store.health().now - AN_HOUR
-    worker = WorkerRow(new_id(), "lost one", "elsewhere", 7, ["lost"], ["shop.export"], 1, SECOND, "1")
+    worker = WorkerRow(
+        new_id(),
+        "lost one",
+        host="elsewhere",
+        pid=7,
+        queues=["lost"],
+        tasks=["shop.export"],
+        concurrency=1,
+        lease=SECOND,
+        version="1",
+    )
     store.insert([NewJob(new_id(), "shop.export", "lost", "{}", max_attempts=1) for _ in range(2)], now=then)
     store.join(worker, now=then)
     assert app._limit_registry is not None
-    assert len(store.admit(ClaimRequest(worker.id, ("lost",), 2, 2), app._limit_registry, now=then).claimed) == 1
+    assert len(store.admit(ClaimRequest(worker.id, ("lost",), limit=2, slots=2), app._limit_registry, now=then).claimed) == 1

@@ -1,4 +1,4 @@
-"""Workers inside the tests' own process, and waiting for what they do."""
+"""Workers inside the test process, and helpers that wait for them."""
 
 from __future__ import annotations
 

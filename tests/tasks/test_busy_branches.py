@@ -330,7 +330,7 @@ def test_a_coroutine_that_a_blocking_wrapper_runs_suspends_at_once(app):
     assert (len(app.drain()), job.refresh().status, warnings(job)) == (1, "scheduled", [])
 
 
-def test_the_work_of_other_jobs_holds_no_job(app):
+def test_the_threads_of_other_work_do_not_delay_a_suspension(app):
     over = threading.Event()
 
     @app.task
@@ -469,7 +469,7 @@ async def by_gather(*calls):
 @pytest.mark.parametrize("join", [by_wait, by_gather])
 @pytest.mark.parametrize("cause", ["suspension", "cancellation"])
 @pytest.mark.slow(unless="uvloop.*by_wait")
-def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain, caplog, join, cause):
+def test_the_code_after_a_race_of_coroutines_runs_only_with_a_winner(app, drain, caplog, join, cause):
     went_on = []
     if cause == "suspension":
         gc.collect()  # asyncio reports the tasks of earlier tests now
@@ -497,7 +497,7 @@ def test_the_code_behind_a_race_of_coroutines_runs_only_with_a_winner(app, drain
 
 
 @pytest.mark.parametrize("join", [lambda fs: wait(fs, return_when=FIRST_COMPLETED), lambda fs: next(as_completed(fs))])
-def test_the_code_behind_a_race_of_threads_runs_only_with_a_winner(app, join):
+def test_the_code_after_a_race_of_threads_runs_only_with_a_winner(app, join):
     went_on = []
 
     @app.task
@@ -584,7 +584,7 @@ def test_a_replay_does_not_wait_for_a_branch_behind_a_semaphore_that_a_later_ste
     assert "skipped the saved step 'first'" in job.refresh().reason
 
 
-def test_the_frames_of_no_further_library_are_read():
+def test_only_the_frames_of_the_listed_libraries_are_read():
     tables = [each for each in vars(blocking).values() if isinstance(each, dict) and isinstance(next(iter(each), 0), tuple)]
     packages = {module.partition(".")[0] for table in tables for module, _ in table}
     assert packages == {"rota", "asyncio", "concurrent", "anyio", "asgiref", "pydantic_ai", "pydantic_graph"}

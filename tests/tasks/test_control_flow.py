@@ -1,4 +1,4 @@
-"""How a task speaks to whoever runs it, and when its next attempt is due, at chosen moments."""
+"""The control-flow exceptions of a task, and when its next attempt is due."""
 
 from __future__ import annotations
 
@@ -19,14 +19,14 @@ def raising(app: Rota, *errors: BaseException | None, **options: Any) -> Any:
     left = list(errors)
 
     @app.task(name="t", **options)
-    def body() -> None:
+    def function() -> None:
         if (error := left.pop(0)) is not None:
             raise error
 
-    return body.enqueue()
+    return function.enqueue()
 
 
-def test_retry_fails_the_attempt_and_names_the_wait(clocked: Rota, clock: Clock) -> None:
+def test_retry_fails_the_attempt_and_sets_the_delay(clocked: Rota, clock: Clock) -> None:
     job = raising(clocked, Retry(after=30, reason="the partner is busy"), None)
     event = clocked.run_one()
     assert event is not None
@@ -37,7 +37,7 @@ def test_retry_fails_the_attempt_and_names_the_wait(clocked: Rota, clock: Clock)
     assert str(clocked.run_one()) == "ran t"
 
 
-def test_retry_outweighs_a_policy_of_none(clocked: Rota) -> None:
+def test_retry_overrides_a_policy_of_none(clocked: Rota) -> None:
     job = raising(clocked, Retry(after=timedelta(minutes=1)), retry=None)
     clocked.run_one()
     assert job.status is State.SCHEDULED
@@ -60,12 +60,12 @@ def test_a_control_exception_is_honoured_inside_an_exception_group(clocked: Rota
         raise Abandon("order 42 was refunded")
 
     @clocked.task(name="t")
-    async def body() -> None:
+    async def function() -> None:
         async with asyncio.TaskGroup() as outer, asyncio.TaskGroup() as inner:
             outer.create_task(asyncio.Event().wait())
             inner.create_task(part())
 
-    job = body.enqueue()
+    job = function.enqueue()
     assert str(clocked.run_one()) == "failed t on attempt 1: order 42 was refunded"
     assert job.refresh().status is State.FAILED
 
@@ -142,11 +142,11 @@ def test_the_policy_decides_when_the_next_attempt_is_due(clocked: Rota, clock: C
 
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
-@pytest.mark.parametrize("answer", ["soon", float("nan"), -5, [], True], ids=repr)
+@pytest.mark.parametrize("delay", ["soon", float("nan"), -5, [], True], ids=repr)
 def test_a_retry_function_that_returns_nonsense_costs_no_attempt_and_is_reported(
-    clocked: Rota, clock: Clock, answer: Any
+    clocked: Rota, clock: Clock, delay: Any
 ) -> None:
-    job = raising(clocked, VALUE, None, retry=lambda attempt, error: answer)
+    job = raising(clocked, VALUE, None, retry=lambda attempt, error: delay)
     clocked.run_one()
     assert job.refresh().run_at == clock.now + timedelta(seconds=3)
     assert (job.reason or "").startswith("no (the retry function ")

@@ -1,4 +1,4 @@
-"""What a body sees of its own job."""
+"""What a task function sees of its own job."""
 
 from __future__ import annotations
 

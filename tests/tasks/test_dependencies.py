@@ -51,7 +51,7 @@ def test_a_chain_passes_a_typed_result_in_a_worker(app):
         return f"{prefix} {page.text} {(on - page.fetched).days}"
 
     job = describe.enqueue("got", fetch.enqueue("a b").output, on=date(2030, 1, 5))
-    assert (job.status, job.waiting) == ("scheduled", Waiting(1, 0, 0, 1))
+    assert (job.status, job.waiting) == ("scheduled", Waiting(total=1, succeeded=0, failed=0, open=1))
     with working(app):
         assert job.wait(30).result() == "got a b 3"
 
@@ -67,7 +67,7 @@ def test_a_fan_in_gets_results_in_the_order_given(either):
         parts = [square.using(priority=n).enqueue(n) for n in (1, 2, 3)]
         job = join.enqueue(outputs(parts), outputs([]))
     run(either)
-    assert (job.result(), job.waiting) == ([1, 4, 9], Waiting(3, 3, 0, 0))
+    assert (job.result(), job.waiting) == ([1, 4, 9], Waiting(total=3, succeeded=3, failed=0, open=0))
 
 
 def test_outputs_keep_their_positions_among_variable_arguments(either):
@@ -150,7 +150,7 @@ def test_the_async_forms_build_the_same_graph(app):
             square.aenqueue(summed.output), unknown, square.aenqueue(3), return_exceptions=True
         )
         assert isinstance(refused, JobNotFound)
-        assert await last.awaiting() == Waiting(1, 0, 0, 1)
+        assert await last.awaiting() == Waiting(total=1, succeeded=0, failed=0, open=1)
         await app.adrain()
         return await last.aresult(), await plain.aresult()
 

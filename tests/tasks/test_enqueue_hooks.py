@@ -100,7 +100,7 @@ def test_the_hook_runs_for_periodic_jobs(clocked, clock):
     assert seen == [METADATA]
 
 
-def test_the_hook_runs_for_a_schedule_that_is_run_by_hand(memory):
+def test_the_hook_runs_for_a_schedule_that_is_run_manually(memory):
     work, calls, seen = instrumented(memory)
     work.schedule("@yearly", 1)
     memory.run_schedule("work")

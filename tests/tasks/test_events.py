@@ -1,4 +1,4 @@
-"""What became of a job, as a line for people and in the log."""
+"""A job's outcome as an event: its text and its log record."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_each_outcome_has_its_line_and_level(
 @pytest.mark.parametrize(
     ("state", "then"), [(State.QUEUED, "queued again"), (State.FAILED, "now failed"), (State.CANCELLED, "now cancelled")]
 )
-def test_a_lost_job_reports_where_it_went(state: State, then: str) -> None:
+def test_the_event_of_a_lost_job_names_its_new_state(state: State, then: str) -> None:
     event = lost(Lost("id", "ship", "goods", 2, "w1", state))
     assert str(event) == f"lost ship on attempt 2: worker w1 was lost; {then}"
 
@@ -47,6 +47,6 @@ def test_a_lost_worker_is_reported_by_name() -> None:
     assert str(event) == "lost ship on attempt 2: worker front-1 (w1) was lost; queued again"
 
 
-def test_every_kind_has_a_line() -> None:
+def test_every_kind_of_event_has_a_text() -> None:
     for kind in EventKind:
-        assert "ship" in str(Event(kind, "id", "ship", "goods", 1, 5, reason="no"))
+        assert "ship" in str(Event(kind, "id", "ship", "goods", attempt=1, max_attempts=5, reason="no"))

@@ -29,7 +29,7 @@ def app(store_url, clock):
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)  # the other stores run one insert at a time
 @pytest.mark.slow
-def test_a_producer_that_saw_a_lasting_key_expired_loses_it_to_a_faster_one(app, store_url, clock, monkeypatch):
+def test_two_producers_that_race_for_an_expired_lasting_key_make_one_job(app, store_url, clock, monkeypatch):
     app.task(name="remind")(lambda: None)
     remind = app.named("remind").using(key="ada", key_until=60)
     first = remind.enqueue()
@@ -59,7 +59,7 @@ def test_a_producer_that_saw_a_lasting_key_expired_loses_it_to_a_faster_one(app,
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.parametrize("keep_failed", [0, 30])
 @pytest.mark.slow(unless="postgres-0|redis-30")
-def test_a_task_s_own_keep_failed_spares_the_job_that_halts_a_sequence(app, clock, keep_failed):
+def test_a_tasks_own_keep_failed_spares_the_job_that_halts_a_sequence(app, clock, keep_failed):
     ran = []
 
     @app.task(name="post", max_attempts=1, keep_failed=keep_failed)

@@ -16,26 +16,26 @@ NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
 
 
 @pytest.fixture
-def quiet() -> Iterator[Rota]:
+def memory_app() -> Iterator[Rota]:
     with Rota("memory://") as app:
         yield app
 
 
 @pytest.fixture(params=["declared", "named"])
-def task(request: pytest.FixtureRequest, quiet: Rota) -> Task[[], None, None] | NamedTask:
+def task(request: pytest.FixtureRequest, memory_app: Rota) -> Task[[], None, None] | NamedTask:
     """A task that is declared here, and one that is known by its name alone: both take the same options."""
 
-    @quiet.task(name="noop")
+    @memory_app.task(name="noop")
     def noop() -> None: ...
 
-    return noop if request.param == "declared" else quiet.named("elsewhere")
+    return noop if request.param == "declared" else memory_app.named("elsewhere")
 
 
 def refused(task: Any, **options: Any) -> str:
     """What `using` says to these options."""
-    with pytest.raises(ConfigError) as said:
+    with pytest.raises(ConfigError) as raised:
         task.using(**options)
-    return str(said.value)
+    return str(raised.value)
 
 
 @pytest.mark.parametrize("delay", [-1, float("nan"), "soon", True, timedelta(seconds=-1)])
@@ -44,10 +44,10 @@ def test_a_delay_that_is_not_a_duration_is_refused(task: Any, delay: Any) -> Non
 
 
 def test_a_time_without_a_zone_is_refused(task: Any) -> None:
-    said = refused(task, run_at=datetime(2030, 1, 1))  # noqa: DTZ001
-    assert said.startswith("run_at=")
-    assert "has no time zone" in said
-    assert said.endswith("datetime.now(timezone.utc)")
+    message = refused(task, run_at=datetime(2030, 1, 1))  # noqa: DTZ001
+    assert message.startswith("run_at=")
+    assert "has no time zone" in message
+    assert message.endswith("datetime.now(timezone.utc)")
 
 
 @pytest.mark.parametrize("moment", ["tomorrow", 1_900_000_000, NOON.date()])
@@ -71,15 +71,15 @@ def test_an_invalid_name_is_refused_before_anything_is_stored(task: Any, option:
 
 
 @pytest.mark.parametrize("name", NO_NAMES)
-def test_an_invalid_task_name_is_refused(quiet: Rota, name: Any) -> None:
+def test_an_invalid_task_name_is_refused(memory_app: Rota, name: Any) -> None:
     with pytest.raises(ConfigError, match=r"^task="):
-        quiet.send(name)
+        memory_app.send(name)
 
 
 @pytest.mark.parametrize(
     ("option", "value"), [("priority", True), ("priority", 0.5), ("max_attempts", 0), ("max_attempts", False)]
 )
-def test_numbers_are_whole_numbers(task: Any, option: str, value: Any) -> None:
+def test_numeric_options_must_be_integers(task: Any, option: str, value: Any) -> None:
     assert refused(task, **{option: value}).startswith(f"{option}={value!r}: ")
 
 
@@ -89,8 +89,8 @@ def test_a_key_lasts_until_the_job_is_finished_or_started(task: Any) -> None:
     )
 
 
-def test_a_refused_option_leaves_the_bound_task_as_it_was(quiet: Rota) -> None:
-    bound = quiet.named("elsewhere").using(queue="mail", priority=3)
+def test_a_refused_option_leaves_the_bound_task_as_it_was(memory_app: Rota) -> None:
+    bound = memory_app.named("elsewhere").using(queue="mail", priority=3)
     refused(bound, queue="", priority=4)
     job = bound.enqueue()
     assert (job.queue, job.priority) == ("mail", 3)
@@ -106,8 +106,8 @@ def test_the_last_delay_or_time_given_wins(task: Any) -> None:
     assert task.using(delay=5).using(run_at=NOON).enqueue().run_at == NOON
 
 
-def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
-    @quiet.task
+def test_using_does_not_change_the_task_itself(memory_app: Rota) -> None:
+    @memory_app.task
     def noop() -> None: ...
 
     noop.using(queue="mail", priority=9, key="k")
@@ -119,8 +119,8 @@ def test_using_does_not_change_the_task_itself(quiet: Rota) -> None:
 def test_unusual_names_round_trip_on_every_store(app: Rota) -> None:
     ran, names = [], [word for word in WORDS if word != "*"]
     for name in names:
-        body = app.task(name=name)(ran.append)
-        job = body.using(queue=name, key=name).enqueue(name)
+        task = app.task(name=name)(ran.append)
+        job = task.using(queue=name, key=name).enqueue(name)
         again = app.named(name).using(queue=name, key=name).enqueue(name)
         assert (again.id, again.existed) == (job.id, True)
         assert [found.id for found in app.jobs(queue=name, task=name, key=name)] == [job.id]

@@ -40,7 +40,7 @@ def app():
         (tuple[int, *Ts], (1,), ()),
     ],
 )
-def test_a_form_of_the_typing_standard_makes_the_round_trip(app, kind, value, wrong):
+def test_standard_typing_forms_round_trip(app, kind, value, wrong):
     def echo(given):
         return given
 
@@ -79,7 +79,7 @@ def with_db(function):
     return wrapper
 
 
-def test_a_decorator_that_may_supply_an_argument_is_named_with_a_way_out(app):
+def test_the_error_for_a_decorator_that_may_supply_an_argument_names_the_remedy(app):
     def annotated(order: int, db: threading.Event) -> None: ...
 
     def with_default(order: int, db: threading.Event | None = None) -> None:

@@ -1,4 +1,4 @@
-"""Context variables that are carried from where a job is enqueued to its body."""
+"""Context variables that are carried from where a job is enqueued to its task function."""
 
 from __future__ import annotations
 
@@ -79,7 +79,7 @@ def test_a_task_function_sees_what_was_set_at_its_enqueue(app: Rota, task: str) 
 
 
 @pytest.mark.parametrize("task", ["plain", "coroutine"])
-def test_a_task_function_in_a_worker_sees_it_and_leaves_nothing_to_the_next(app: Rota, task: str) -> None:
+def test_a_job_in_a_worker_sees_its_context_and_leaks_none_to_the_next(app: Rota, task: str) -> None:
     seen = seen_by(app)
     with working(app, concurrency=1):
         for name in ("acme", None, "globex", None):
@@ -99,7 +99,7 @@ def test_each_job_of_a_bulk_enqueue_carries_the_context(app: Rota) -> None:
     assert seen == [("acme", "none")] * 6
 
 
-def test_coroutines_that_enqueue_at_once_carry_their_own(app: Rota) -> None:
+def test_concurrent_coroutines_each_enqueue_with_their_own_context(app: Rota) -> None:
     seen = seen_by(app)
 
     async def caller(name: str) -> None:
@@ -115,7 +115,7 @@ def test_coroutines_that_enqueue_at_once_carry_their_own(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_every_attempt_sees_it_also_after_a_retry_by_hand(app: Rota) -> None:
+def test_every_attempt_sees_the_context_even_after_a_manual_retry(app: Rota) -> None:
     seen = seen_by(app)
     with setting(tenant="acme"):
         job = app.tasks["plain"].enqueue(True)
@@ -125,27 +125,27 @@ def test_every_attempt_sees_it_also_after_a_retry_by_hand(app: Rota) -> None:
     assert seen == [("acme", "none")] * 4
 
 
-def test_hooks_around_a_task_function_see_it(app: Rota) -> None:
+def test_hooks_around_a_task_function_see_the_context(app: Rota) -> None:
     seen_by(app)
-    told: list[Any] = []
+    tenants: list[Any] = []
 
     @app.on_start
     def begin(job: CurrentJob) -> None:
-        told.append(tenant.get(None))
+        tenants.append(tenant.get(None))
 
     @app.around
     def wrap(job: CurrentJob) -> Iterator[None]:
-        told.append(tenant.get(None))
+        tenants.append(tenant.get(None))
         yield
 
     with setting(tenant="acme"):
         app.tasks["plain"].enqueue()
         app.tasks["coroutine"].enqueue()
     app.drain()
-    assert told == ["acme"] * 4
+    assert tenants == ["acme"] * 4
 
 
-def test_a_job_that_is_enqueued_by_a_task_function_carries_it_on(app: Rota) -> None:
+def test_a_job_that_a_task_function_enqueues_inherits_the_context(app: Rota) -> None:
     seen = seen_by(app)
 
     @app.task
@@ -159,12 +159,12 @@ def test_a_job_that_is_enqueued_by_a_task_function_carries_it_on(app: Rota) -> N
 
 
 @pytest.mark.slow
-def test_a_task_function_in_a_process_of_its_own_sees_it(jobs_db: Path) -> None:
+def test_an_isolated_task_function_sees_the_context(jobs_db: Path) -> None:
     propagation_tasks.app.url = f"sqlite:///{jobs_db}"
 
     def enqueue() -> str:
         propagation_tasks.tenant.set("acme")
-        return propagation_tasks.tell.enqueue().id
+        return propagation_tasks.current_tenant.enqueue().id
 
     with propagation_tasks.app as app:
         id = copy_context().run(enqueue)
@@ -172,7 +172,7 @@ def test_a_task_function_in_a_process_of_its_own_sees_it(jobs_db: Path) -> None:
         assert app.get(id).result() == "acme"
 
 
-def test_in_eager_mode_it_is_the_same(tmp_path: Path) -> None:
+def test_an_eager_job_sees_the_context(tmp_path: Path) -> None:
     with Rota(eager=True, context=[tenant]) as app:
         seen = seen_by(app)
         with setting(tenant="acme"):
@@ -248,7 +248,7 @@ def test_a_value_that_would_not_round_trip_is_refused_at_the_enqueue(app: Rota, 
 
 
 @pytest.mark.all_stores
-def test_odd_values_come_back(app: Rota) -> None:
+def test_unusual_context_values_round_trip(app: Rota) -> None:
     seen = seen_by(app)
     odd = ["\0", "日本語 🎉", "\\ \t \n \r \x1b", [], {}, None, 0, 2**62, "x" * 100_000]
     for value in odd:
@@ -259,7 +259,7 @@ def test_odd_values_come_back(app: Rota) -> None:
     assert [each[0] for each in seen] == [value for value in odd for _ in range(3)]
 
 
-def test_it_counts_towards_the_limit_of_a_payload(store_url: str) -> None:
+def test_the_context_counts_toward_the_payload_limit(store_url: str) -> None:
     with Rota(store_url, context=[tenant], max_payload=1_000) as app:
         seen_by(app)
         with setting(tenant="x" * 980):

@@ -266,7 +266,7 @@ def test_a_key_is_hidden_if_it_is_a_default_secret_or_a_part_of_a_secret(memory,
     assert secrets_of(memory, call.enqueue(**arguments)).job().key == REDACTED
 
 
-def test_a_list_of_keys_goes_by_the_fields_of_a_type_and_a_job_by_its_values(memory):
+def test_a_list_of_keys_is_hidden_by_the_fields_of_a_type_and_a_jobs_key_by_its_values(memory):
     @memory.task(rate=Limit("1/h", key=lambda account: account.logins[0].user, name="api"))
     def call(account: Account): ...
 
@@ -296,7 +296,7 @@ def test_a_mail_shows_its_subject_recipients_and_outcome_but_not_its_content(mem
     assert shown.reason == "refused: ada@example.org"
 
 
-def test_a_job_is_walked_once(memory, monkeypatch):
+def test_a_jobs_arguments_are_searched_for_secrets_only_once(memory, monkeypatch):
     redactor, walks = Redactor(), []
     arguments = redactor.arguments
     monkeypatch.setattr(redactor, "arguments", lambda job: walks.append(job) or arguments(job))

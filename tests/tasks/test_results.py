@@ -74,7 +74,7 @@ def returning(app: Rota, value: Any, kind: Any = Any, **options: Any) -> Any:
 
 
 @pytest.mark.all_stores
-def test_a_result_comes_back_as_it_was(app: Rota) -> None:
+def test_a_result_keeps_its_value_and_type(app: Rota) -> None:
     for kind, value in RESULTS:
         result = returning(app, value, kind).result()
         assert (result, type(result)) == (value, type(value))
@@ -82,7 +82,7 @@ def test_a_result_comes_back_as_it_was(app: Rota) -> None:
         app.tasks.clear()
 
 
-def test_a_result_is_plain_data_where_the_tasks_code_is_not(app: Rota) -> None:
+def test_a_result_is_plain_data_in_a_process_without_the_tasks_code(app: Rota) -> None:
     job = returning(app, RECEIPT, Receipt)
     app.tasks.clear()
     assert job.result() == {"number": 7, "at": "2030-01-01T00:00:00Z", "lines": [["tea", "1.10"]]}
@@ -161,7 +161,7 @@ def test_a_result_class_may_be_registered_after_the_first_enqueue(app: Rota) -> 
     assert job.result().text == "fine"
 
 
-def test_a_job_that_failed_has_its_reason_for_a_result(app: Rota) -> None:
+def test_the_result_of_a_failed_job_raises_with_its_reason(app: Rota) -> None:
     @app.task(name="broken", max_attempts=1)
     def broken() -> None:
         raise OSError("no paper")
@@ -242,12 +242,12 @@ def test_waiting_for_a_job_that_is_deleted_is_reported(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_attempts_that_did_not_succeed_are_remembered_with_their_traces(app: Rota) -> None:
-    said = iter(["first", "second"])
+def test_failed_attempts_are_recorded_with_their_tracebacks(app: Rota) -> None:
+    messages = iter(["first", "second"])
 
     @app.task(name="shaky", retry="0s")
     def shaky() -> None:
-        for word in said:
+        for word in messages:
             raise ValueError(word)
 
     job = shaky.enqueue()

@@ -109,7 +109,7 @@ def test_a_running_job_cannot_gather_or_be_a_parent_in_another_store(apps):
         child.using(after=jobs[0].id).enqueue()
 
 
-def test_a_block_allows_what_it_does_not_promise_to_include(apps, tmp_path):
+def test_a_together_block_allows_hooks_blocks_and_transactions_of_another_store(apps, tmp_path):
     orders, events = apps
     events.migrate()
     orders.on_enqueue(lambda call: events.send("from a hook"))

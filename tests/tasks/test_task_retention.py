@@ -78,7 +78,7 @@ def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clo
             clock.move(seconds=1)
         last = app.now() - 10**6
         clock.move(days=2)
-        ages, own = retention.periods(app.store, app._settings.ages, None, {}, app.now())
+        ages, own = retention.periods(app.store, app._settings.ages, given=None, tasks={}, now=app.now())
         assert retention.prunable(app.store, ages, app.now(), own)[State.SUCCEEDED] == 14
         assert [retention.prune(app.store, ages, 3, app.now(), own)[State.SUCCEEDED] for _ in range(6)] == [3, 3, 3, 3, 2, 0]
         assert left(app) == [("pay", "succeeded")] * 14
@@ -86,7 +86,7 @@ def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clo
         assert last <= position.finished_at <= last + 1
 
 
-def test_a_job_that_appears_behind_the_position_goes_within_a_day(clock):
+def test_a_job_that_appears_behind_the_pruning_position_is_deleted_within_a_day(clock):
     with Rota("memory://", clock=clock) as app:
         declare(app, "pay", keep_succeeded="90d").enqueue()
         plain, early = declare(app, "plain"), clock.now
@@ -174,7 +174,7 @@ def test_assertions_know_that_a_task_keeps_nothing():
             assert job.refresh().status == "succeeded"
 
 
-def test_map_goes_by_the_retention_of_its_task():
+def test_map_follows_the_retention_of_its_task():
     with Rota("memory://", keep_succeeded=0) as app:
         kept = declare(app, "kept", keep_succeeded="1h")
         with working(app):

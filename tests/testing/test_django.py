@@ -1,4 +1,4 @@
-"""The tests of those who use Django: `TestCase` rolls back the transaction that each runs in, `TransactionTestCase` commits."""
+"""Testing with Django: `TestCase` rolls back each test's transaction, and `TransactionTestCase` commits."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def connection(tmp_path: Path) -> Iterator[Any]:
 def run(case: type[unittest.TestCase]) -> None:
     result = unittest.TestResult()
     unittest.defaultTestLoader.loadTestsFromTestCase(case).run(result)
-    assert [told for _, told in (*result.errors, *result.failures)] == []
+    assert [traceback for _, traceback in (*result.errors, *result.failures)] == []
     assert result.testsRun > 0
 
 
@@ -47,7 +47,7 @@ def ordered(connection: Any) -> list[str]:
         return [item for (item,) in cursor.fetchall()]
 
 
-def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(shop: Shop, connection: Any) -> None:
+def test_a_memory_store_works_with_a_test_case_that_locks_its_database(shop: Shop, connection: Any) -> None:
     task = shop.send_receipt.using(connection=connection)
 
     @shop.app.task(name="shop.note")
@@ -97,7 +97,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
             assert_nothing_enqueued(shop.app)
             assert_not_enqueued(task, 42)
 
-        def test_its_commit_can_be_acted_out_and_the_jobs_be_run(self) -> None:
+        def test_captured_commit_callbacks_enqueue_jobs_that_can_be_drained(self) -> None:
             with self.captureOnCommitCallbacks(using="shop", execute=True):
                 note.using(connection=connection).enqueue()
             assert enqueued(shop.app) == enqueued(shop.app, task=note.using(connection=connection))
@@ -109,9 +109,7 @@ def test_a_store_in_memory_goes_with_a_test_case_that_has_its_database_locked(sh
 
 
 @pytest.mark.slow
-def test_a_store_in_the_tests_own_database_goes_with_a_test_case_that_commits(
-    shop: Shop, connection: Any, tmp_path: Path
-) -> None:
+def test_a_store_in_the_test_database_works_with_a_transaction_test_case(shop: Shop, connection: Any, tmp_path: Path) -> None:
     class Orders(TransactionTestCase):
         databases: ClassVar = {"shop"}
 

@@ -1,4 +1,4 @@
-"""What was enqueued is found by what it is, and so by assertions."""
+"""`enqueued` and the assertions find jobs by task, arguments and options."""
 
 from __future__ import annotations
 
@@ -97,7 +97,7 @@ def test_a_job_that_has_run_was_enqueued(shop_anywhere: Shop) -> None:
     assert [job.task for job in enqueued(shop_anywhere.app)] == ["shop.close_order", "shop.send_receipt"]
 
 
-def test_options_count_where_they_are_given(shop: Shop) -> None:
+def test_only_the_given_options_are_compared(shop: Shop) -> None:
     moment = datetime(2040, 1, 1, tzinfo=UTC)
     shop.send_receipt.using(queue="slow", priority=3, key="k", max_attempts=2, delay=60).enqueue(1)
     shop.send_receipt.using(run_at=moment).enqueue(2)
@@ -105,14 +105,14 @@ def test_options_count_where_they_are_given(shop: Shop) -> None:
     assert_enqueued(shop.send_receipt.using(queue="slow", priority=3, key="k", max_attempts=2, delay=60), 1)
     assert_enqueued(shop.send_receipt.using(run_at=moment), 2)
     assert_enqueued(shop.app.named("shop.send_receipt").using(queue="slow"), 1)
-    # What the declaration says counts too, once it is said.
+    # A declared option is compared too if it is given explicitly.
     assert_not_enqueued(shop.send_receipt.using(queue="mail"), 1)
     assert_not_enqueued(shop.send_receipt.using(delay=61), 1)
     assert_not_enqueued(shop.send_receipt.using(delay=0), 1)
     assert_not_enqueued(shop.send_receipt.using(priority=0), 1)
 
 
-def test_of_a_delay_and_a_time_the_later_one_counts(shop: Shop) -> None:
+def test_the_last_given_of_delay_and_run_at_is_compared(shop: Shop) -> None:
     moment = datetime(2040, 1, 1, tzinfo=UTC)
     named = shop.app.named("shop.send_receipt")
     job = shop.send_receipt.using(delay=60).using(run_at=moment).enqueue(1)
@@ -124,7 +124,7 @@ def test_of_a_delay_and_a_time_the_later_one_counts(shop: Shop) -> None:
         assert assert_enqueued(task.using(run_at=moment).using(delay=60), 2) == job
 
 
-def test_until_when_a_key_counts_is_an_option_like_others(shop_anywhere: Shop) -> None:
+def test_key_until_is_compared_like_other_options(shop_anywhere: Shop) -> None:
     task = shop_anywhere.send_receipt
     task.using(key="a", key_until="started").enqueue(1)
     task.using(key="b").enqueue(2)
@@ -143,7 +143,7 @@ def clock(shop_anywhere: Shop) -> Clock:
     return shop_anywhere.app.clock
 
 
-def in_doubt(task: Target, option: str) -> None:
+def assert_option_unknown(task: Target, option: str) -> None:
     """No assertion about this option of the task's one job passes, and none has it differ."""
     for check in (assert_enqueued, assert_not_enqueued):
         with pytest.raises(AssertionError, match=f"{option}: no longer known"):
@@ -177,27 +177,27 @@ def test_a_requeued_job_no_longer_shows_its_original_due_time(shop_anywhere: Sho
             drain_through(app, hours=1)
         case "retried":
             job.retry()
-    in_doubt(flaky.using(delay=60), "delay")
-    in_doubt(flaky.using(delay=61), "delay")
-    in_doubt(flaky.using(run_at=clock.now), "run_at")
+    assert_option_unknown(flaky.using(delay=60), "delay")
+    assert_option_unknown(flaky.using(delay=61), "delay")
+    assert_option_unknown(flaky.using(run_at=clock.now), "run_at")
     assert_not_enqueued(flaky.using(delay=60, queue="other"))  # which is known
     with pytest.raises(NotSupported, match="check before the job runs, or leave out delay"):
         enqueued(app, task=flaky.using(delay=60))
     assert enqueued(app, task=flaky.using(delay=60, queue="other")) == []
 
 
-def test_a_key_that_counted_until_the_start_is_no_longer_known(shop_anywhere: Shop) -> None:
+def test_a_key_that_was_held_until_the_start_is_unknown_after_the_run(shop_anywhere: Shop) -> None:
     task = shop_anywhere.send_receipt
     task.using(key="a", key_until="started").enqueue(1)
     assert_not_enqueued(task.using(key="b"))
     shop_anywhere.app.drain()
-    in_doubt(task.using(key="a"), "key")
-    in_doubt(task.using(key="b"), "key")
+    assert_option_unknown(task.using(key="a"), "key")
+    assert_option_unknown(task.using(key="b"), "key")
     task.enqueue(2)
     assert_not_enqueued(task.using(key="b"), 2)
 
 
-def test_jobs_are_listed_by_what_is_asked(shop: Shop) -> None:
+def test_enqueued_filters_jobs_by_task_arguments_and_queue(shop: Shop) -> None:
     jobs = shop.send_receipt.enqueue_many([(1,), (2, "de"), (3, "de")])
     other = shop.close_order.enqueue(2)
     assert enqueued(shop.app, task=shop.send_receipt, args={"lang": "de"}) == jobs[1:]
@@ -215,7 +215,7 @@ def test_jobs_are_listed_by_the_options_of_the_task(shop: Shop) -> None:
 
 
 @pytest.mark.parametrize(
-    ("named", "args", "said"),
+    ("named", "args", "message"),
     [
         (
             "shop.send_receipt",
@@ -231,13 +231,13 @@ def test_jobs_are_listed_by_the_options_of_the_task(shop: Shop) -> None:
         (None, [1], "args=[1]: pass arguments by name"),
     ],
 )
-def test_arguments_that_no_job_can_have_are_refused(shop: Shop, named: str | None, args: Any, said: str) -> None:
+def test_arguments_that_no_job_can_have_are_refused(shop: Shop, named: str | None, args: Any, message: str) -> None:
     shop.send_receipt.enqueue(1)
-    with pytest.raises(ArgumentsError, match=re.escape(said)):
+    with pytest.raises(ArgumentsError, match=re.escape(message)):
         enqueued(shop.app, task=named, args=args)
 
 
-def test_arguments_by_other_names_are_found_where_jobs_have_them(shop: Shop) -> None:
+def test_undeclared_keyword_arguments_are_matched(shop: Shop) -> None:
     @shop.app.task(name="tagged")
     def tagged(number: int, **tags: str) -> None: ...
 

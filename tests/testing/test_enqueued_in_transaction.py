@@ -79,7 +79,7 @@ def test_parents_are_read_through_the_connection(own: tuple[Shop, sqlite3.Connec
         assert_not_enqueued(square, other.output)
 
 
-def test_connections_that_are_awaited_see_theirs(tmp_path: Path) -> None:
+def test_async_assertions_see_the_jobs_of_an_async_connection(tmp_path: Path) -> None:
     shop = Shop(f"sqlite:///{tmp_path / 'jobs.db'}")
     shop.app.migrate()
 

@@ -10,7 +10,7 @@ from rota import NotSupported, Progress, Rota, WaitTimeout, current_job
 from rota.testing import fake_job
 
 
-def test_it_records_what_a_task_reports_and_ends_with_its_block() -> None:
+def test_fake_job_records_what_a_task_reports_and_ends_with_its_block() -> None:
     app = Rota("memory://")
 
     @app.task

@@ -1,4 +1,4 @@
-"""An app on an empty store for a while, and a clock that stands still."""
+"""`fresh_store` puts an app on an empty store temporarily, and `Clock` controls its time."""
 
 from __future__ import annotations
 
@@ -69,14 +69,14 @@ def test_jobs_stay_although_the_app_is_closed_meanwhile(shop: Shop) -> None:
         assert_enqueued(shop.send_receipt, 42)
 
 
-def test_it_may_be_a_file(shop: Shop, tmp_path: Path) -> None:
+def test_a_fresh_store_can_be_a_sqlite_file(shop: Shop, tmp_path: Path) -> None:
     with fresh_store(shop.app, f"sqlite:///{tmp_path / 'fresh.db'}"):
         shop.send_receipt.enqueue(42)
     with Rota(f"sqlite:///{tmp_path / 'fresh.db'}") as other:
         assert len(enqueued(other)) == 1
 
 
-def test_the_options_of_the_apps_own_store_are_left_aside(tmp_path: Path) -> None:
+def test_the_options_of_the_apps_own_store_are_ignored(tmp_path: Path) -> None:
     app = Rota("postgresql://nobody@/none?host=/nowhere", schema="jobs")
     own = app._lazy_store
     with fresh_store(app, f"sqlite:///{tmp_path / 'fresh.db'}"):
@@ -98,7 +98,7 @@ def test_a_store_with_jobs_is_refused(shop: Shop, tmp_path: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("given", "said"),
+    ("given", "message"),
     [
         (lambda shop: fresh_store("memory://"), r"fresh_store\('memory://'\): pass the app"),
         (lambda shop: fresh_store(None), "pass the app"),
@@ -106,8 +106,8 @@ def test_a_store_with_jobs_is_refused(shop: Shop, tmp_path: Path) -> None:
         (lambda shop: fresh_store(shop.app, clock=START), r"clock=datetime.*: pass a rota\.testing\.Clock"),
     ],
 )
-def test_an_invalid_app_url_or_clock_is_refused_with_a_clear_error(shop: Shop, given: Any, said: str) -> None:
-    with pytest.raises(ConfigError, match=said), given(shop):
+def test_an_invalid_app_url_or_clock_is_refused_with_a_clear_error(shop: Shop, given: Any, message: str) -> None:
+    with pytest.raises(ConfigError, match=message), given(shop):
         pass
 
 
@@ -123,7 +123,11 @@ def test_a_store_can_be_emptied_whatever_a_test_left_there(shared_url: str) -> N
         app.send("shop.unknown")
         app.pause("mail")
         app.set_limit("rate of rare", "2/h")
-        app.store.join(WorkerRow(worker := new_id(), "lost", "", 0, None, [], concurrency=1, lease=60 * SECOND, version=""))
+        app.store.join(
+            WorkerRow(
+                worker := new_id(), "lost", host="", pid=0, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version=""
+            )
+        )
         app.store.claim(ClaimRequest(worker, ("default",), 1))
         assert {job.status for job in app.jobs()} >= {"held", "succeeded", "running"}
     with fresh_store(app, emptied(shared_url)):
@@ -211,7 +215,7 @@ def test_a_clock_moves_by_any_form_of_duration() -> None:
     assert abs(Clock().now - datetime.now(UTC)) < timedelta(minutes=1)
 
 
-def test_a_period_is_worked_through_each_job_at_its_time(shop: Shop) -> None:
+def test_drain_through_runs_each_job_at_its_due_time(shop: Shop) -> None:
     clock, moments = Clock(START), []
 
     @shop.app.task(name="flaky", max_attempts=3)
@@ -227,7 +231,7 @@ def test_a_period_is_worked_through_each_job_at_its_time(shop: Shop) -> None:
         assert [str(event) for event in drain_through(shop.app, timedelta(days=1))] == ["ran shop.send_receipt"]
 
 
-def test_running_a_period_stops_where_limits_and_pauses_end(shop_anywhere: Shop) -> None:
+def test_drain_through_runs_jobs_when_limits_and_pauses_end(shop_anywhere: Shop) -> None:
     clock, app, moments = Clock(START), shop_anywhere.app, []
 
     def note(what: str) -> None:
@@ -266,18 +270,23 @@ def test_running_a_period_stops_where_limits_and_pauses_end(shop_anywhere: Shop)
     assert [job.task for job in app.jobs(status=["scheduled", "queued", "held"])] == ["shop.send_receipt"]
 
 
-def test_a_period_stops_where_the_lease_of_a_lost_worker_runs_out(shop: Shop) -> None:
+def test_drain_through_runs_jobs_when_a_lost_workers_lease_expires(shop: Shop) -> None:
     clock = Clock(START)
     with fresh_store(shop.app, clock=clock) as app:
         shop.send_receipt.enqueue(1)
-        app.store.join(WorkerRow(worker := new_id(), "lost", "", 0, None, [], 1, 60 * SECOND, ""), app.now())
+        app.store.join(
+            WorkerRow(
+                worker := new_id(), "lost", host="", pid=0, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version=""
+            ),
+            app.now(),
+        )
         [claimed] = app.store.claim(ClaimRequest(worker, ("mail",), 1), app.now())
         [event] = drain_through(app, minutes=10)
         job = app.get(claimed.id)
         assert (event.attempt, job.finished_at) == (2, START + timedelta(seconds=60))
 
 
-def test_a_period_ends_when_jobs_of_other_queues_wait(shop: Shop) -> None:
+def test_drain_through_ends_although_jobs_of_other_queues_wait(shop: Shop) -> None:
     @shop.app.task(name="spaced", rate="1/m")
     def spaced() -> None: ...
 
@@ -288,7 +297,7 @@ def test_a_period_ends_when_jobs_of_other_queues_wait(shop: Shop) -> None:
         assert len(drain_through(app, hours=1)) == 4
 
 
-def test_coroutines_run_a_period_without_blocking_their_loop(shop: Shop) -> None:
+def test_adrain_through_runs_jobs_from_a_coroutine(shop: Shop) -> None:
     @shop.app.task(name="nap")
     async def nap() -> None:
         await asyncio.sleep(0)
@@ -312,7 +321,7 @@ def test_drain_through_needs_a_test_clock_a_store_and_a_forward_move(shop: Shop)
 
 
 @pytest.mark.parametrize(
-    ("span", "units", "said"),
+    ("span", "units", "message"),
     [
         (0.0, {"months": 1}, r"\(months=1\) is not a duration: pass seconds, a timedelta, or weeks"),
         ("5", {}, r"\('5'\) is not a duration"),
@@ -321,10 +330,12 @@ def test_drain_through_needs_a_test_clock_a_store_and_a_forward_move(shop: Shop)
         (timedelta(days=3_000_000), {}, "from 2030-01-01T00:00:00.00:00 is outside the years 1 to 9999"),
     ],
 )
-def test_an_invalid_duration_is_refused_with_a_clear_error(shop: Shop, span: Any, units: dict[str, float], said: str) -> None:
+def test_an_invalid_duration_is_refused_with_a_clear_error(
+    shop: Shop, span: Any, units: dict[str, float], message: str
+) -> None:
     shop.app.clock = clock = Clock(START)
-    with pytest.raises(ConfigError, match=said):
+    with pytest.raises(ConfigError, match=message):
         clock.move(span, **units)
-    with pytest.raises(ConfigError, match=said):
+    with pytest.raises(ConfigError, match=message):
         drain_through(shop.app, span, **units)
     assert clock.now == START

@@ -80,7 +80,7 @@ def test_afterwards():
     run(project, code).assert_outcomes(passed=3)
 
 
-def test_a_failure_shows_what_is_there_and_nothing_of_rota(project: pytest.Pytester) -> None:
+def test_a_failure_lists_the_jobs_and_hides_rotas_frames(project: pytest.Pytester) -> None:
     code = """
 from tasks import send_receipt
 from rota.testing import assert_enqueued
@@ -95,7 +95,7 @@ def test_receipt(rota_app):
     result.stdout.no_fnmatch_line("*assertions/api.py*")
 
 
-def test_a_store_in_memory_reports_what_a_test_with_a_connection_of_its_own_needs(project: pytest.Pytester) -> None:
+def test_a_connection_used_with_the_memory_store_suggests_overriding_rota_url(project: pytest.Pytester) -> None:
     code = """
 import sqlite3
 from tasks import send_receipt
@@ -112,7 +112,7 @@ def test_receipt(rota_app):
     result.stdout.fnmatch_lines(["*for the pytest fixture rota_app, override rota_url*"])
 
 
-def test_every_test_may_be_had_ask_for_it_those_of_unittest_too(project: pytest.Pytester) -> None:
+def test_usefixtures_gives_every_test_a_fresh_store_including_unittest_cases(project: pytest.Pytester) -> None:
     project.makeini("[pytest]\nrota_app = tasks:app\npythonpath = .\nusefixtures = rota_app")
     code = """
 import unittest
@@ -137,7 +137,7 @@ class Coroutines(unittest.IsolatedAsyncioTestCase):
     run(project, code).assert_outcomes(passed=3)
 
 
-def test_one_test_may_be_about_two_apps_and_run_for_each_of_many(pytester: pytest.Pytester) -> None:
+def test_a_test_can_use_two_apps_and_be_parametrized_over_apps(pytester: pytest.Pytester) -> None:
     pytester.makepyfile(tasks=f"{TASKS}\nother = Rota('postgresql://production.invalid/other')")
     code = """
 import pytest
@@ -191,7 +191,7 @@ def test_a_missing_setting_shows_how_to_name_the_app(pytester: pytest.Pytester) 
 
 
 @pytest.mark.parametrize(
-    ("named", "said"),
+    ("named", "message"),
     [
         ("tasks", "name your app as module:attribute"),
         ("src/tasks.py:app", "name your app as module:attribute"),
@@ -202,15 +202,15 @@ def test_a_missing_setting_shows_how_to_name_the_app(pytester: pytest.Pytester) 
         ("os:path", "'path' is not a Rota app (its type is module); os has no top-level Rota app"),
     ],
 )
-def test_a_setting_that_leads_nowhere_reports_it(pytester: pytest.Pytester, named: str, said: str) -> None:
+def test_an_invalid_app_setting_is_reported(pytester: pytest.Pytester, named: str, message: str) -> None:
     pytester.makepyfile(tasks=f"{TASKS}\ndef make(): ...")
     pytester.makeini(f"[pytest]\nrota_app = {named}\npythonpath = .")
     result = run(pytester, "def test_it(rota_app): ...")
-    assert said in result.stdout.str()
+    assert message in result.stdout.str()
     result.assert_outcomes(errors=1)
 
 
-def test_a_project_that_does_not_use_it_pays_only_for_its_import(pytester: pytest.Pytester) -> None:
+def test_a_project_that_does_not_use_the_plugin_loads_nothing_heavy(pytester: pytest.Pytester) -> None:
     code = """
 import sys
 
@@ -238,7 +238,7 @@ def test_the_tests_in_the_guide_pass_as_written(pytester: pytest.Pytester) -> No
 
 
 def test_the_guides_transaction_fixture_works(pytester: pytest.Pytester, postgres_server: PostgresServer) -> None:
-    """The guide shows it on SQLite, and says what changes on PostgreSQL."""
+    """The guide shows it on SQLite, and describes what changes on PostgreSQL."""
     page = (GUIDE.parents[1] / "how-to" / "sqlalchemy.md").read_text("utf-8")
     [fixtures] = re.findall(r"(?s)(@pytest.fixture\ndef rota_url.*?)def test_", page)
     fixtures = re.sub(r"connection\.exec_driver_sql.*# on PostgreSQL: ", "", fixtures)
@@ -280,29 +280,29 @@ def test_charge(session, rota_app, again):
 
 
 class Receipts(unittest.TestCase):
-    """What the guide says of unittest."""
+    """The guide's recipe for unittest."""
 
     app = Rota("postgresql://production.invalid/shop")
 
     def setUp(self) -> None:
         self.enterContext(fresh_store(self.app))
 
-    def test_functions_are_all_that_is_needed(self) -> None:
+    def test_the_assertions_work_without_pytest_fixtures(self) -> None:
         job = self.app.send("shop.send_receipt", 42)
         assert assert_enqueued(self.app.named("shop.send_receipt"), 42) == job
         with pytest.raises(AssertionError):
             assert_enqueued(self.app.named("shop.send_receipt"), 43)
 
-    def test_a_failure_shows_nothing_of_rota(self) -> None:
+    def test_a_failure_hides_rotas_frames(self) -> None:
         class Failing(unittest.TestCase):
             def test_it(self) -> None:
                 assert_enqueued(Receipts.app.named("shop.send_receipt"), 42)
 
         result = unittest.TestResult()
         Failing("test_it").run(result)
-        [(_, told)] = result.failures
-        assert "nothing was enqueued at all" in told
-        assert "asserting.py" not in told
+        [(_, traceback)] = result.failures
+        assert "nothing was enqueued at all" in traceback
+        assert "asserting.py" not in traceback
 
 
 DATABASE = """

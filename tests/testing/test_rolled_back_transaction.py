@@ -177,7 +177,7 @@ def test_a_transaction_without_jobs_is_named_when_it_locks_sqlite(tmp_path: Path
             app.pause("*")
 
 
-def test_a_plain_async_connection(app: Rota) -> None:
+def test_a_plain_async_connection_can_be_drained_in_its_transaction(app: Rota) -> None:
     @app.task
     async def greet() -> None: ...
 

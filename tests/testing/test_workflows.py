@@ -38,7 +38,7 @@ def test_outputs_match_by_their_jobs(rota_app: Rota, finished: bool) -> None:
         assert_enqueued(flow.total, [1, 4])
 
 
-def test_outputs_among_variable_arguments(rota_app: Rota) -> None:
+def test_outputs_are_matched_among_variadic_arguments(rota_app: Rota) -> None:
     @rota_app.task
     def add(first: int, *more: int, **named: int) -> None: ...
 

@@ -1,4 +1,4 @@
-"""Tasks that tell Sentry something and fail. Every process appends its events to the file `SENTRY_EVENTS`."""
+"""Tasks that set Sentry data and fail. Every process appends its events to the file `SENTRY_EVENTS`."""
 
 import asyncio
 import json
@@ -37,7 +37,7 @@ if os.environ["SENTRY_INSTRUMENT"]:
     instrument(app)
 
 
-def tell(who):
+def set_sentry_scope(who):
     sentry_sdk.set_user({"id": who})
     sentry_sdk.set_tag(who, "yes")
     sentry_sdk.add_breadcrumb(message=f"asked for {who}")
@@ -45,7 +45,7 @@ def tell(who):
 
 @app.task(name="thread")
 def thread(who: str, password: str) -> None:
-    tell(who)
+    set_sentry_scope(who)
     if who == "ignored":
         raise KeyError(who)
     raise ValueError(f"{password} is wrong")
@@ -56,14 +56,14 @@ isolated = app.task(name="isolated", isolated=True)(thread.function)
 
 @app.task(name="coroutine")
 async def coroutine(who: str, password: str) -> None:
-    tell(who)
+    set_sentry_scope(who)
     await asyncio.sleep(0)
     raise ValueError("wrong")
 
 
 @app.task(name="overdue", timeout=0.3, max_attempts=1)
 def overdue(who: str, password: str) -> None:
-    tell(who)
+    set_sentry_scope(who)
     while current_job()._attempt.ended is None:
         threading.Event().wait(0.02)
 

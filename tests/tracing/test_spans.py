@@ -114,7 +114,7 @@ def test_a_job_enqueued_by_a_task_links_to_its_own_enqueue(memory, provider, spa
     assert (send.parent.span_id, linked(process)) == (first.context.span_id, [send.context.span_id])
 
 
-def test_parent_continues_the_trace(memory, provider, spans):
+def test_the_parent_option_continues_the_trace(memory, provider, spans):
     instrument(memory, tracer_provider=provider, parent=True)
     memory.task(name="work")(lambda: None).enqueue()
     memory.drain()

@@ -1,4 +1,4 @@
-"""A worker whose bodies use Django's connection, with the hook of the guide; its sessions are ended in between."""
+"""A worker whose tasks use Django's connection, with the guide's hook. Its database sessions are terminated between jobs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tasks that run in processes of their own, and their kin on threads and on the loop."""
+"""Isolated tasks, and their equivalents that run in threads and on the event loop."""
 
 from __future__ import annotations
 

@@ -57,7 +57,7 @@ def shortenings(caplog):
 
 
 @pytest.mark.all_stores
-def test_a_period_outlasts_its_worker_but_not_a_purge(app_with, old_jobs):
+def test_a_retention_period_outlasts_its_worker_but_does_not_bind_an_explicit_purge(app_with, old_jobs):
     left_by_burst(app_with("charge", keep_cancelled="90d"))
     old_jobs("charge", "fix", "unknown")
     script = app_with("fix")
@@ -113,7 +113,17 @@ def test_a_worker_that_reports_no_periods_is_left_to_prune_its_jobs(app_with, ol
     app = app_with("shared", "fix")
     app.task(lambda: None, name="own", keep_cancelled="1h")
     old_jobs("charge", "fix", "own", "shared")
-    old = WorkerRow(new_id(), "old", "host", 1, None, ["charge", "own", "shared"], 1, 3_600 * SECOND, "0.6.0")
+    old = WorkerRow(
+        new_id(),
+        "old",
+        host="host",
+        pid=1,
+        queues=None,
+        tasks=["charge", "own", "shared"],
+        concurrency=1,
+        lease=3_600 * SECOND,
+        version="0.6.0",
+    )
     app.store.join(old)
     assert left_by_burst(app) == ["charge", "own", "shared"]
     app.store.leave(old.id)
@@ -167,7 +177,7 @@ def test_a_worker_that_is_refused_the_stored_periods_prunes_only_its_own_tasks(a
 
 
 @pytest.mark.parametrize("method", ["drain", "declare"])
-def test_a_first_period_or_one_that_moves_to_the_app_is_no_shortening(app_with, caplog, method):
+def test_a_first_period_or_one_that_moves_to_the_app_is_not_logged_as_a_shortening(app_with, caplog, method):
     old = app_with()
     old.task(lambda: None, name="charge", keep_succeeded="1h", keep_cancelled="90d")
     getattr(old, method)()

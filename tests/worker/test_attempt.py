@@ -22,10 +22,10 @@ from rota.rules.outcomes import Interrupted, Stopped
 @pytest.fixture
 def attempt() -> Attempt:
     task = Rota("memory://").task(lambda: None, name="task")
-    return Attempt(Claimed("id", "task", "default", "{}", 1, 0, 1), task, "worker")
+    return Attempt(Claimed("id", "task", "default", args="{}", claim=1, excused=0, max_attempts=1), task, "worker")
 
 
-def test_a_stop_request_keeps_it_from_running(attempt: Attempt) -> None:
+def test_a_stop_request_keeps_an_attempt_from_starting(attempt: Attempt) -> None:
     attempt.request_stop(SHUTDOWN)
     assert not attempt.begin()
     assert attempt.phase is Phase.CLAIMED
@@ -49,7 +49,7 @@ def test_a_recorded_start_outlasts_a_call_that_did_not_happen(attempt: Attempt) 
         (TIMED_OUT, Interrupted("its timeout passed before it started", False)),
     ],
 )
-def test_one_that_never_started_ends_for_the_reason_of_its_stop(attempt: Attempt, stop: str, end: object) -> None:
+def test_an_attempt_that_never_started_ends_with_the_reason_of_its_stop(attempt: Attempt, stop: str, end: object) -> None:
     attempt.request_stop(stop)
     assert not_started(attempt) == end
 
@@ -63,12 +63,12 @@ def test_a_wait_in_an_isolated_process_is_noted(attempt: Attempt) -> None:
 
 
 def test_a_later_start_pays_again_for_the_rates_whose_tolerance_it_exceeds() -> None:
-    reservation = Reservation((), 0.0, 0, {"strict": monotonic() + 10, "lenient": math.inf})
+    reservation = Reservation(rates=(), start_by=0.0, misses=0, paid_until={"strict": monotonic() + 10, "lenient": math.inf})
     assert reservation.paid(11 * SECOND) == ["lenient"]
 
 
 @pytest.mark.slow
-def test_another_module_assigns_only_the_fields_of_its_own_feature() -> None:
+def test_each_module_assigns_only_the_attempt_fields_of_its_own_feature() -> None:
     package = Path(rota.__file__).parent
     paths = [path for name in ("worker", "execution", "tasks", "django") for path in (package / name).rglob("*.py")]
     assigning = {

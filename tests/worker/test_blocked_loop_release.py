@@ -63,7 +63,7 @@ def test_a_worker_that_stays_blocked_past_the_timeout_exits_and_blames_only_that
 
 
 @pytest.mark.usefixtures("impatient")
-def test_a_worker_exits_if_what_an_ended_job_left_blocks_the_loop(app: Rota, gate: Gate) -> None:
+def test_a_worker_exits_if_a_callback_of_a_finished_job_blocks_the_loop(app: Rota, gate: Gate) -> None:
     ended = threading.Event()
 
     @app.task
@@ -82,7 +82,7 @@ def test_a_worker_exits_if_what_an_ended_job_left_blocks_the_loop(app: Rota, gat
 
 
 @pytest.mark.usefixtures("impatient", "start_timeout")
-def test_a_job_without_a_timeout_may_block_on_and_those_with_one_are_released(app: Rota, gate: Gate) -> None:
+def test_a_job_without_a_timeout_may_keep_blocking_and_jobs_with_one_are_released(app: Rota, gate: Gate) -> None:
     began = threading.Event()
 
     @app.task(timeout=0.5, max_attempts=1)
@@ -163,7 +163,7 @@ def test_an_embedded_worker_restarts_on_the_same_loop(
 
 
 @pytest.mark.parametrize("recovers", [True, False])
-def test_a_burst_does_not_end_well_while_async_jobs_are_due(
+def test_a_burst_does_not_exit_successfully_while_async_jobs_are_due(
     app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch, recovers: bool, start_timeout: StartTimeout
 ) -> None:
     @app.task(timeout=0.2, max_attempts=1)
@@ -188,7 +188,7 @@ def test_a_burst_does_not_end_well_while_async_jobs_are_due(
     assert (job.status, worker.trouble is None) == (State.SUCCEEDED if recovers else State.QUEUED, recovers)
 
 
-def test_a_stop_releases_what_has_not_begun_although_the_loop_is_blocked(
+def test_a_stop_releases_unstarted_jobs_although_the_loop_is_blocked(
     app: Rota, gate: Gate, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 10 * PATIENCE)  # only the stop releases the jobs

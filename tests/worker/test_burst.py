@@ -25,7 +25,7 @@ def burst(app: Rota, queues: list[str] | None = None) -> None:
         assert worker.trouble is None
 
 
-def test_it_runs_due_jobs_and_those_they_enqueue_and_leaves_the_rest(app: Rota) -> None:
+def test_a_burst_runs_due_jobs_and_those_they_enqueue_and_leaves_the_rest(app: Rota) -> None:
     ran: list[int] = []
 
     @app.task
@@ -42,7 +42,7 @@ def test_it_runs_due_jobs_and_those_they_enqueue_and_leaves_the_rest(app: Rota) 
     assert [job.refresh().status for job in left] == [State.SCHEDULED, State.QUEUED, State.QUEUED]
 
 
-def test_it_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
+def test_a_burst_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
     @app.task(rate="2/s")
     def call() -> None: ...
 
@@ -52,7 +52,7 @@ def test_it_waits_for_jobs_that_a_rate_limit_holds(app: Rota) -> None:
 
 
 @one_store
-def test_it_does_not_wait_for_the_jobs_of_a_paused_limit(app: Rota) -> None:
+def test_a_burst_does_not_wait_for_the_jobs_of_a_paused_limit(app: Rota) -> None:
     job = app.task(name="call", rate="2/s")(lambda: None).enqueue()
     app.pause_limit("rate of call")
     burst(app)
@@ -60,7 +60,7 @@ def test_it_does_not_wait_for_the_jobs_of_a_paused_limit(app: Rota) -> None:
 
 
 @one_store
-def test_it_runs_more_due_schedules_than_one_batch(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_burst_runs_more_due_schedules_than_one_batch(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.tasks.schedules.stored._BATCH", 2)
     app.clock = clock = Clock()
     ran: list[int] = []
@@ -98,7 +98,7 @@ def test_it_runs_more_due_schedules_than_one_batch(app: Rota, monkeypatch: pytes
 
 
 @one_store
-def test_it_runs_a_job_that_a_hook_enqueues(app: Rota) -> None:
+def test_a_burst_runs_a_job_that_a_hook_enqueues(app: Rota) -> None:
     ran: list[str] = []
 
     @app.task
@@ -117,7 +117,7 @@ def test_it_runs_a_job_that_a_hook_enqueues(app: Rota) -> None:
 
 
 @one_store
-def test_it_does_not_wait_for_the_jobs_of_other_workers(app: Rota, go: threading.Event) -> None:
+def test_a_burst_does_not_wait_for_the_jobs_of_other_workers(app: Rota, go: threading.Event) -> None:
     begun = threading.Event()
 
     @app.task

@@ -1,4 +1,4 @@
-"""A cancelled job does not start; one that runs is stopped where that can be done."""
+"""A cancelled job does not start, and a running one is interrupted where that is possible."""
 
 from __future__ import annotations
 
@@ -114,7 +114,7 @@ def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app:
         assert job.wait(PATIENCE).result() == "done"
 
 
-def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_start(app: Rota) -> None:
+def test_a_prefetched_job_that_is_cancelled_does_not_start(app: Rota) -> None:
     """Quick jobs teach the worker to claim ahead; what it holds then is cancelled behind a slow one."""
     go, ran = threading.Event(), []
 
@@ -127,17 +127,17 @@ def test_a_job_that_was_claimed_and_cancelled_before_its_slot_came_does_not_star
     jobs = quick.enqueue_many([(number,) for number in range(300)])
     with working(app, concurrency=1):
         eventually(lambda: 200 in ran)
-        answers = [job.cancel() for job in jobs[201:]]
+        results = [job.cancel() for job in jobs[201:]]
         for job in jobs[201:]:
             assert job.wait(PATIENCE).status is State.CANCELLED
         go.set()
         assert jobs[200].wait(PATIENCE).status is State.SUCCEEDED
     assert ran == list(range(201))
-    assert set(answers) <= {State.CANCELLED, State.RUNNING}
+    assert set(results) <= {State.CANCELLED, State.RUNNING}
 
 
 @pytest.mark.all_stores
-def test_a_cancel_is_either_in_time_or_too_late(app: Rota, execution_log: Path) -> None:
+def test_a_job_whose_cancel_wins_the_race_with_its_claim_never_starts(app: Rota, execution_log: Path) -> None:
     """Cancels race the claims: what was answered `cancelled` never begins."""
 
     @app.task
@@ -147,11 +147,11 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, execution_log: Path) 
 
     jobs = quick.enqueue_many([()] * 100)
     shuffled = random.Random(7).sample(jobs, len(jobs))
-    answers: dict[str, State] = {}
+    results: dict[str, State] = {}
 
     def cancel(some: list) -> None:
         for job in some:
-            answers[job.id] = job.cancel()
+            results[job.id] = job.cancel()
 
     with working(app, concurrency=4):
         threads = [threading.Thread(target=cancel, args=(shuffled[start::2],)) for start in range(2)]
@@ -164,15 +164,15 @@ def test_a_cancel_is_either_in_time_or_too_late(app: Rota, execution_log: Path) 
     done = account(app, [job.id for job in jobs], execution_log)
     assert done.repeated == {}
     begun = starts(execution_log)
-    in_time = [job for job, answer in answers.items() if answer is State.CANCELLED]
-    assert len(answers) == 100
+    in_time = [job for job, result in results.items() if result is State.CANCELLED]
+    assert len(results) == 100
     for job in in_time:
         assert app.get(job).status is State.CANCELLED
     assert not any(starts(execution_log, job) for job in in_time[:50])
     assert begun + len(in_time) <= 100
 
 
-def test_a_cancel_of_a_gone_job_reports_it(app: Rota) -> None:
+def test_cancelling_a_deleted_job_raises_job_not_found(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 

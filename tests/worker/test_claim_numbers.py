@@ -5,7 +5,7 @@ from rota.worker.claim_numbers import ClaimNumbers
 
 
 def claim(id, number):
-    return Claimed(id, "task", "default", "{}", number, 0, 5)
+    return Claimed(id, "task", "default", args="{}", claim=number, excused=0, max_attempts=5)
 
 
 def test_a_long_job_is_remembered_while_thousands_pass_it():

@@ -1,4 +1,4 @@
-"""The poller beside open transactions, on Postgres and a manual clock."""
+"""The poller while other transactions are open, on Postgres and a manual clock."""
 
 import psycopg
 import pytest

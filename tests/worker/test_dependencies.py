@@ -39,7 +39,7 @@ def test_a_chain_needs_no_poll(app: Rota, limit: int | None) -> None:
 
 @pytest.mark.parametrize("how", ["burst", "drain"])
 @pytest.mark.all_stores
-def test_a_cascade_is_followed_to_its_end(app: Rota, how: str) -> None:
+def test_a_cancellation_cascades_to_the_end_of_a_long_chain(app: Rota, how: str) -> None:
     plain = app.task(lambda: None, name="plain")
     with app.together():
         last = app.task(lambda: 1 / 0, name="broken", max_attempts=1).enqueue()

@@ -1,4 +1,4 @@
-"""With the hook that the guide shows, bodies that use Django's connection outlive its end, and leave none open."""
+"""With the guide's hook, tasks that use Django's connection survive its loss, and leave none open."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 PROGRAM = Path(__file__).with_name("django_program.py")
 
 
-def said(server: PostgresServer, folder: Path, kind: str, hook: str) -> list[str]:
+def run_program(server: PostgresServer, folder: Path, kind: str, hook: str) -> list[str]:
     environment = {**os.environ, "ROTA_URL": f"sqlite:///{folder / 'jobs.db'}"}
     command = [sys.executable, str(PROGRAM), server.url(), kind, hook]
     done = warm.run(command, env=environment, capture_output=True, text=True, timeout=90, check=False)
@@ -27,12 +27,12 @@ def said(server: PostgresServer, folder: Path, kind: str, hook: str) -> list[str
     return done.stdout.split()
 
 
-def test_without_a_hook_the_next_job_meets_the_dead_connection(postgres_server: PostgresServer, tmp_path: Path) -> None:
-    assert said(postgres_server, tmp_path, "short", "none") == ["succeeded", "open", "failed", "failed"]
+def test_without_a_hook_the_next_job_gets_the_dead_connection(postgres_server: PostgresServer, tmp_path: Path) -> None:
+    assert run_program(postgres_server, tmp_path, "short", "none") == ["succeeded", "open", "failed", "failed"]
 
 
 @pytest.mark.parametrize(("kind", "state"), [("short", "closed"), ("lasting", "open")])
 def test_with_the_hook_of_the_guide_every_job_runs(
     postgres_server: PostgresServer, tmp_path: Path, kind: str, state: str
 ) -> None:
-    assert said(postgres_server, tmp_path, kind, "hook") == ["succeeded", state] * 3
+    assert run_program(postgres_server, tmp_path, kind, "hook") == ["succeeded", state] * 3

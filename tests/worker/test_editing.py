@@ -1,4 +1,4 @@
-"""A worker that sleeps takes up jobs that were edited while they waited, as soon as it may."""
+"""An idle worker starts a job that was edited while it waited, as soon as the edit allows."""
 
 from __future__ import annotations
 

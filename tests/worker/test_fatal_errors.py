@@ -1,4 +1,4 @@
-"""A worker that cannot do its work ends, so that whoever started it sees that."""
+"""A worker that cannot do its work exits, so that its process manager notices."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from worker.timers import StartTimeout
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_a_worker_that_can_never_claim_ends_and_reports_it(
+def test_a_worker_whose_claims_always_fail_logs_an_error_and_exits(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """The store answers, but refuses each claim. One that is away would be waited for."""
@@ -59,7 +59,7 @@ def test_a_worker_that_can_never_heartbeat_exits_and_releases_its_jobs(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
-def test_a_worker_that_can_never_queue_what_is_due_ends_although_it_claims(
+def test_a_worker_that_cannot_promote_due_jobs_exits_although_its_claims_succeed(
     app: Rota, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     """Else nobody would see that its jobs of later never start, as long as there are others."""
@@ -86,7 +86,7 @@ def test_a_worker_that_can_never_queue_what_is_due_ends_although_it_claims(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_heartbeat_stops_ends(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_worker_exits_if_its_heartbeat_stops(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     """Whatever stopped it, a clock that exits for example: else its jobs would be another's while it runs them."""
 
     def clock() -> datetime:
@@ -100,7 +100,7 @@ def test_a_worker_whose_heartbeat_stops_ends(store_url: str, caplog: pytest.LogC
         assert app.workers() == []
 
 
-class Wordless(BaseException):
+class Unprintable(BaseException):
     def __str__(self) -> str:
         raise RuntimeError("no words")
 
@@ -109,14 +109,14 @@ class Wordless(BaseException):
 def test_a_worker_exits_if_its_heartbeat_dies_of_an_unprintable_error(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     def clock() -> datetime:
         if threading.current_thread().name == "rota-heartbeat":
-            raise Wordless
+            raise Unprintable
         return datetime.now(UTC)
 
     with Rota(store_url, clock=clock) as app:
         worker = Worker(app, lease=0.6)
         assert worker.run() == 1
         assert worker.trouble is not None
-        assert "the lease cannot be kept, so the worker exits: Wordless: <its message cannot be shown" in worker.trouble
+        assert "the lease cannot be kept, so the worker exits: Unprintable: <its message cannot be shown" in worker.trouble
         assert worker.trouble in caplog.text
         assert app.workers() == []
 
@@ -128,7 +128,7 @@ def test_a_worker_logs_why_it_exits_for_an_unprintable_error(store_url: str, cap
 
     def clock() -> datetime:
         if ends.is_set():
-            raise Wordless
+            raise Unprintable
         return datetime.now(UTC)
 
     with Rota(store_url, clock=clock) as app:
@@ -138,11 +138,11 @@ def test_a_worker_logs_why_it_exits_for_an_unprintable_error(store_url: str, cap
         ends.set()
         assert worker.wait(30)
         assert worker.trouble is not None
-        assert "Wordless: <its message cannot be shown" in worker.trouble
+        assert "Unprintable: <its message cannot be shown" in worker.trouble
         assert "the worker exits: " in caplog.text
 
 
-class Full(logging.Handler):
+class FailingHandler(logging.Handler):
     """Fails for each line of the thread that keeps the lease."""
 
     def emit(self, record: logging.LogRecord) -> None:
@@ -151,13 +151,13 @@ class Full(logging.Handler):
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_whose_heartbeat_cannot_even_log_ends(store_url: str) -> None:
+def test_a_worker_exits_if_its_heartbeat_cannot_even_log(store_url: str) -> None:
     def clock() -> datetime:
         if threading.current_thread().name == "rota-heartbeat":
             raise ValueError("the clock stands still")
         return datetime.now(UTC)
 
-    log, full = logging.getLogger("rota"), Full()
+    log, full = logging.getLogger("rota"), FailingHandler()
     log.addHandler(full)
     try:
         with Rota(store_url, clock=clock) as app:
@@ -194,7 +194,7 @@ def test_a_worker_whose_slots_are_all_hung_exits(
 
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
-def test_a_worker_that_cannot_report_what_is_odd_about_its_store_works(app: Rota) -> None:
+def test_a_worker_runs_jobs_although_it_cannot_check_its_store_for_warnings(app: Rota) -> None:
     """Here a table is not what its name says. Whether the worker can do its work, its work tells."""
 
     @app.task

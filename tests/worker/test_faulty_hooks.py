@@ -1,4 +1,4 @@
-"""Hooks that raise, take long or hang are in nobody's way."""
+"""Hooks that raise, are slow or hang do not stop the worker."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from worker.timers import StartTimeout
 
 
 def test_an_error_in_a_hook_stops_neither_the_worker_nor_other_hooks(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
-    told: list[str] = []
+    reported: list[str] = []
 
     @app.on_success
     def wrong(job: CurrentJob, result: object) -> None:
@@ -29,12 +29,12 @@ def test_an_error_in_a_hook_stops_neither_the_worker_nor_other_hooks(app: Rota, 
     async def awaited(job: CurrentJob, result: object) -> None:
         raise asyncio.CancelledError
 
-    app.on_success(lambda job, result: told.append(job.id))
+    app.on_success(lambda job, result: reported.append(job.id))
     task = app.task(name="t")(lambda: None)
     with working(app):
         jobs = task.enqueue_many([()] * 3)
-        eventually(lambda: len(told) == 3)
-    assert sorted(told) == sorted(job.id for job in jobs)
+        eventually(lambda: len(reported) == 3)
+    assert sorted(reported) == sorted(job.id for job in jobs)
     assert caplog.text.count("the on_success hook") == 6
 
 
@@ -44,7 +44,7 @@ def test_a_task_function_does_not_begin_once_its_attempt_is_over(
 ) -> None:
     """A hook before it took that long."""
     begun, passed = threading.Event(), threading.Event()
-    bodies: list[str] = []
+    calls: list[str] = []
 
     @app.around
     def slow(job: CurrentJob) -> Iterator[None]:
@@ -58,7 +58,7 @@ def test_a_task_function_does_not_begin_once_its_attempt_is_over(
 
     @app.task(name="t", timeout=0.2 if why == "its time is up" else None, max_attempts=1)
     def t() -> None:
-        bodies.append("ran")
+        calls.append("ran")
 
     expected = {"its time is up": State.FAILED, "it is cancelled": State.CANCELLED, "the worker shuts down": State.QUEUED}
     with working(app) as worker:
@@ -73,10 +73,10 @@ def test_a_task_function_does_not_begin_once_its_attempt_is_over(
             worker.request_stop(PATIENCE)
         go.set()
         assert passed.wait(PATIENCE)
-    assert (job.refresh().status, bodies) == (expected[why], [])
+    assert (job.refresh().status, calls) == (expected[why], [])
 
 
-def test_a_hook_that_hangs_keeps_neither_jobs_nor_the_lease_nor_the_end_from_coming(
+def test_a_hung_hook_blocks_neither_jobs_nor_heartbeats_nor_the_shutdown(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.hooks._CLOSE_TIMEOUT", 0.1)
@@ -108,27 +108,27 @@ def test_a_hook_that_hangs_keeps_neither_jobs_nor_the_lease_nor_the_end_from_com
     assert len(threads) == 1
 
 
-def test_while_a_hook_hangs_what_is_too_much_is_left_out_and_that_is_reported(
+def test_outcomes_beyond_the_backlog_of_a_hung_hook_are_skipped_and_logged(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.hooks.MAX_BACKLOG", 5)
-    told: list[str] = []
+    reported: list[str] = []
 
     @app.on_success
     def hangs(job: CurrentJob, result: object) -> None:
-        told.append(job.id)
+        reported.append(job.id)
         go.wait(PATIENCE)
 
     task = app.task(name="t")(lambda: None)
     with working(app) as worker:
         task.enqueue()
-        eventually(lambda: told)
+        eventually(lambda: reported)
         task.enqueue_many([()] * 20)
         eventually(lambda: worker._dispatcher.hooks._dropped == 15)  # a job is stored before its hooks are queued
         assert "skipping hooks for further outcomes" in caplog.text
         go.set()
         eventually(lambda: "hooks have recovered" in caplog.text)
-    assert len(told) == 6
+    assert len(reported) == 6
     assert "hooks have recovered: they were skipped for 15 outcomes" in caplog.text
 
 
@@ -139,29 +139,29 @@ def test_a_worker_claims_no_faster_than_its_hooks_keep_up(
 ) -> None:
     monkeypatch.setattr("rota.worker.hooks.BACKLOG_THRESHOLD", 20)
     monkeypatch.setattr("rota.worker.hooks.STUCK_AFTER", PATIENCE)
-    told: Counter[str] = Counter()
+    reported: Counter[str] = Counter()
 
     @app.on_success
     def busy(job: CurrentJob, result: object) -> None:
         go.wait(PATIENCE)
-        told[job.id] += 1
+        reported[job.id] += 1
 
     task = app.task(name="t")(lambda: None)
     jobs = task.enqueue_many([()] * 2000)
     with working(app, poll=600):
         eventually(lambda: (states := app.stats().states)[State.RUNNING] == 0 and 0 < states[State.QUEUED] < 2000)
         go.set()
-        eventually(lambda: len(told) == len(jobs))
-    assert told == Counter({job.id: 1 for job in jobs})
+        eventually(lambda: len(reported) == len(jobs))
+    assert reported == Counter({job.id: 1 for job in jobs})
 
 
 def test_pending_hooks_run_before_the_worker_exits(app: Rota, go: threading.Event) -> None:
-    told: list[str] = []
+    reported: list[str] = []
 
     @app.on_success
     def slow(job: CurrentJob, result: object) -> None:
         go.wait(PATIENCE)
-        told.append(job.id)
+        reported.append(job.id)
 
     task = app.task(name="t")(lambda: None)
     worker = Worker(app)
@@ -173,4 +173,4 @@ def test_pending_hooks_run_before_the_worker_exits(app: Rota, go: threading.Even
     eventually(lambda: app.workers() == [])
     go.set()
     worker.stop()
-    assert sorted(told) == sorted(job.id for job in jobs)
+    assert sorted(reported) == sorted(job.id for job in jobs)

@@ -27,12 +27,12 @@ def burst(app: Rota) -> None:
         assert worker.wait(PATIENCE)
 
 
-def standing(app: Rota) -> None:
+def long_lived(app: Rota) -> None:
     with working(app):
         eventually(lambda: not any(job.status is not State.SUCCEEDED for job in app.jobs()))
 
 
-RESCUERS = pytest.mark.parametrize("rescue", [only_full(Rota.run_one), Rota.drain, burst, standing])
+RESCUERS = pytest.mark.parametrize("rescue", [only_full(Rota.run_one), Rota.drain, burst, long_lived])
 
 
 @pytest.mark.slow

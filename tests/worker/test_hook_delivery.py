@@ -29,17 +29,17 @@ def test_each_hook_runs_once_for_a_job_that_another_app_rescued(
     app: Rota, other: Rota, inline: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(hook_relay, "POLL_INTERVAL", 0.0)
-    heard: list[tuple[str, str, bool]] = []
+    reported: list[tuple[str, str, bool]] = []
     task = app.task(lambda: None, name="bill", max_attempts=1)
 
     @task.on_failure
     def own(job: CurrentJob, failure: FailedAttempt) -> None:
-        heard.append(("own", job.id, failure.lost and failure.final))
+        reported.append(("own", job.id, failure.lost and failure.final))
 
     @app.on_failure
     @other.on_failure
     def shared(job: CurrentJob, failure: FailedAttempt) -> None:
-        heard.append(("shared", job.id, failure.lost and failure.final))
+        reported.append(("shared", job.id, failure.lost and failure.final))
 
     job = task.enqueue()
     app.store.expire(claimed(app)[0])
@@ -49,14 +49,14 @@ def test_each_hook_runs_once_for_a_job_that_another_app_rescued(
         with working(other):
             eventually(lambda: job.refresh().status is State.FAILED)
     with working(app), working(app):
-        eventually(lambda: len(heard) > 1)
-    assert heard == [("shared", job.id, True), ("own", job.id, True)]
+        eventually(lambda: len(reported) > 1)
+    assert reported == [("shared", job.id, True), ("own", job.id, True)]
 
 
 @SERVED
 @pytest.mark.parametrize("keep", [0, 3600])
 def test_a_lost_reply_does_not_skip_the_hook(store_url: str, keep: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    heard: list[str] = []
+    reported: list[str] = []
     dropped: list[FinishResult] = []
     receive = Dispatcher._receive
 
@@ -76,8 +76,8 @@ def test_a_lost_reply_does_not_skip_the_hook(store_url: str, keep: int, monkeypa
     monkeypatch.setattr(Dispatcher, "_receive", lambda self, channel: receive(self, Lossy(channel)))  # type: ignore[arg-type]
     with Rota(store_url, keep_succeeded=keep) as app:
         task = app.task(lambda: None, name="bill")
-        task.on_success(lambda job, result: heard.append(job.id))
+        task.on_success(lambda job, result: reported.append(job.id))
         job = task.enqueue()
         with working(app):
-            eventually(lambda: heard, PATIENCE)
-    assert (heard, len(dropped)) == ([job.id], 1)
+            eventually(lambda: reported, PATIENCE)
+    assert (reported, len(dropped)) == ([job.id], 1)

@@ -1,4 +1,4 @@
-"""Hooks in a worker: around bodies of each kind, and told of each end once it is recorded."""
+"""Hooks in a worker: they wrap task functions of each kind, and get each outcome once it is recorded."""
 
 from __future__ import annotations
 
@@ -21,40 +21,42 @@ from support.patience import PATIENCE
 from support.workers import eventually, rescue_all, working
 from worker.timers import StartTimeout
 
-said: ContextVar[str] = ContextVar("said", default="nothing")
+marker: ContextVar[str] = ContextVar("marker", default="nothing")
 
 
 def take(app: Rota, seconds: float, task: str) -> None:
     """Claim what is due as a worker that is never heard of again, and whose lease runs out after so many seconds."""
-    row = WorkerRow(new_id(), "w", "here", 1, None, [task], 100, int(seconds * SECOND), "1")
+    row = WorkerRow(
+        new_id(), "w", host="here", pid=1, queues=None, tasks=[task], concurrency=100, lease=int(seconds * SECOND), version="1"
+    )
     app.store.join(row, None)
     assert app.store.claim(ClaimRequest(row.id, ("default",), 100), None)
 
 
-def test_task_functions_see_what_hooks_set_and_no_other_task_function_does(app: Rota) -> None:
+def test_context_variables_that_hooks_set_reach_only_their_own_job(app: Rota) -> None:
     @app.around
     def outer(job: CurrentJob) -> Iterator[None]:
-        token = said.set(job.id)
+        token = marker.set(job.id)
         yield
-        said.reset(token)
+        marker.reset(token)
 
     @app.around
     async def inner(job: CurrentJob) -> AsyncIterator[None]:
         await asyncio.sleep(0)
-        token = said.set(f"{said.get()} in")
+        token = marker.set(f"{marker.get()} in")
         yield
-        said.reset(token)
+        marker.reset(token)
 
     @app.task(keep_result=True)
     def plain() -> str:
-        before = said.get()
-        said.set("a body's")
+        before = marker.get()
+        marker.set("set by a task")
         return before
 
     @app.task(keep_result=True)
     async def coroutine() -> str:
-        before = said.get()
-        said.set("a body's")
+        before = marker.get()
+        marker.set("set by a task")
         await asyncio.sleep(0)
         return before
 
@@ -63,40 +65,40 @@ def test_task_functions_see_what_hooks_set_and_no_other_task_function_does(app: 
         assert [job.wait(PATIENCE).result() for job in jobs] == [f"{job.id} in" for job in jobs]
 
 
-def test_hooks_run_where_the_task_function_does(app: Rota) -> None:
-    places: dict[str, set[int]] = {"plain": set(), "coroutine": set()}
+def test_hooks_run_in_the_thread_of_the_task_function(app: Rota) -> None:
+    thread_ids: dict[str, set[int]] = {"plain": set(), "coroutine": set()}
 
     @app.on_start
     def start(job: CurrentJob) -> None:
-        places[job.task].add(threading.get_ident())
+        thread_ids[job.task].add(threading.get_ident())
 
     @app.task(name="plain")
     def plain() -> None:
-        places["plain"].add(threading.get_ident())
+        thread_ids["plain"].add(threading.get_ident())
 
     @app.task(name="coroutine")
     async def coroutine() -> None:
-        places["coroutine"].add(threading.get_ident())
+        thread_ids["coroutine"].add(threading.get_ident())
 
     with working(app):
         for task in (plain, coroutine):
             task.enqueue().wait(PATIENCE)
-    assert [len(threads) for threads in places.values()] == [1, 1]
-    assert places["plain"] != places["coroutine"]
+    assert [len(threads) for threads in thread_ids.values()] == [1, 1]
+    assert thread_ids["plain"] != thread_ids["coroutine"]
 
 
 @pytest.mark.all_stores
-def test_ends_are_reported_once_they_are_recorded(app: Rota) -> None:
-    told: dict[str, object] = {}
+def test_hooks_get_an_outcome_after_it_is_recorded(app: Rota) -> None:
+    reported: dict[str, object] = {}
 
     @app.on_success
     async def success(job: CurrentJob, result: object) -> None:
         await asyncio.sleep(0)
-        told[job.task] = (app.get(job.id).status, current_job().id == job.id, result)
+        reported[job.task] = (app.get(job.id).status, current_job().id == job.id, result)
 
     @app.on_failure
     def failed(job: CurrentJob, failure: FailedAttempt) -> None:
-        told[job.task] = (app.get(job.id).status, failure.final, type(failure.error))
+        reported[job.task] = (app.get(job.id).status, failure.final, type(failure.error))
 
     @app.task(name="adds", keep_result=True)
     def adds() -> int:
@@ -113,8 +115,8 @@ def test_ends_are_reported_once_they_are_recorded(app: Rota) -> None:
     with working(app):
         for task in (adds, fails, fails_first):
             task.enqueue()
-        eventually(lambda: len(told) == 3)
-    assert told == {
+        eventually(lambda: len(reported) == 3)
+    assert reported == {
         "adds": (State.SUCCEEDED, True, 3),
         "fails": (State.FAILED, True, ValueError),
         "fails first": (State.SCHEDULED, False, KeyError),
@@ -123,14 +125,14 @@ def test_ends_are_reported_once_they_are_recorded(app: Rota) -> None:
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize("fails", [False, True])
-def test_a_job_that_its_task_function_finished_in_its_own_transaction_is_reported_as_a_success(app: Rota, fails: bool) -> None:
-    told: list[object] = []
-    app.on_success(lambda job, result: told.append(result))
-    app.on_failure(lambda job, failure: told.append(failure))
+def test_a_job_that_finishes_in_its_own_transaction_is_reported_as_a_success(app: Rota, fails: bool) -> None:
+    reported: list[object] = []
+    app.on_success(lambda job, result: reported.append(result))
+    app.on_failure(lambda job, failure: reported.append(failure))
     path = app.url.removeprefix("sqlite:///")
 
     @app.task(keep_result=True)
-    def body() -> str:
+    def function() -> str:
         with closing(sqlite3.connect(path, timeout=PATIENCE, isolation_level="IMMEDIATE")) as own:
             with own:
                 own.execute("create table effects (number integer)")
@@ -140,16 +142,16 @@ def test_a_job_that_its_task_function_finished_in_its_own_transaction_is_reporte
         return "within"
 
     with working(app):
-        assert body.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        eventually(lambda: told)
-    assert told == ["within"]
+        assert function.enqueue().wait(PATIENCE).status is State.SUCCEEDED
+        eventually(lambda: reported)
+    assert reported == ["within"]
 
 
-def test_a_task_function_that_runs_on_after_its_time_out_is_reported_once(
+def test_a_task_function_that_outlives_its_timeout_is_reported_once(
     app: Rota, go: threading.Event, start_timeout: StartTimeout
 ) -> None:
-    told: list[FailedAttempt] = []
-    app.on_failure(lambda job, failure: told.append(failure))
+    reported: list[FailedAttempt] = []
+    app.on_failure(lambda job, failure: reported.append(failure))
 
     @app.task(timeout=0.1, max_attempts=1)
     def slow() -> None:
@@ -159,18 +161,18 @@ def test_a_task_function_that_runs_on_after_its_time_out_is_reported_once(
 
     with working(app):
         slow.enqueue()
-        eventually(lambda: told)
+        eventually(lambda: reported)
         go.set()
-    [failure] = told
+    [failure] = reported
     assert (failure.final, failure.type) == (True, "TimeoutError")
     assert isinstance(failure.error, TimeoutError)
 
 
 def test_a_cancelled_or_released_job_calls_no_hook(app: Rota) -> None:
-    told: list[object] = []
+    reported: list[object] = []
     begun = threading.Event()
-    app.on_failure(lambda job, failure: told.append(failure))
-    app.on_success(lambda job, result: told.append(result))
+    app.on_failure(lambda job, failure: reported.append(failure))
+    app.on_success(lambda job, result: reported.append(result))
 
     @app.task
     async def long() -> None:
@@ -186,20 +188,20 @@ def test_a_cancelled_or_released_job_calls_no_hook(app: Rota) -> None:
         other = long.enqueue()
         assert begun.wait(PATIENCE)
     assert other.refresh().status is State.QUEUED
-    assert told == []
+    assert reported == []
 
 
 @pytest.mark.parametrize("max_attempts", [1, 2])
 @pytest.mark.all_stores
 def test_the_worker_that_rescues_a_lost_job_reports_it(store_url: str, max_attempts: int) -> None:
-    told: list[tuple[object, ...]] = []
+    reported: list[tuple[object, ...]] = []
     tenant: ContextVar[str] = ContextVar("tenant")
     with Rota(store_url, context=[tenant]) as app:
 
         @app.on_failure
         def failed(job: CurrentJob, failure: FailedAttempt) -> None:
             what = (failure.final, failure.lost, tenant.get())
-            told.append((job.id, job.attempt, job.max_attempts, job.arguments, *what))
+            reported.append((job.id, job.attempt, job.max_attempts, job.arguments, *what))
 
         @app.task(name="t", max_attempts=max_attempts)
         def t(number: int) -> None: ...
@@ -209,31 +211,31 @@ def test_the_worker_that_rescues_a_lost_job_reports_it(store_url: str, max_attem
         job = context.run(t.enqueue, 7)
         take(app, 0.5, "t")
         with working(app):
-            eventually(lambda: told)
+            eventually(lambda: reported)
             job.wait(PATIENCE)
-    assert told == [(job.id, 1, max_attempts, {"number": 7}, max_attempts == 1, True, "acme")]
+    assert reported == [(job.id, 1, max_attempts, {"number": 7}, max_attempts == 1, True, "acme")]
 
 
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 def test_an_uncounted_attempt_calls_no_hook(store_url: str, execution_log: Path, go: threading.Event) -> None:
-    """The lease of the first worker is taken while the body runs; what its body then comes to is another's to say."""
-    told: list[str] = []
+    """The first worker loses its lease while the task function runs, so another worker reports the outcome."""
+    reported: list[str] = []
     with Rota(store_url) as first, Rota(store_url) as other:
 
         @first.task(name="t")
-        def body() -> None:
+        def function() -> None:
             with noted(execution_log):
                 go.wait(PATIENCE)
 
-        first.on_success(lambda job, result: told.append("first"))
+        first.on_success(lambda job, result: reported.append("first"))
         other.task(name="t")(lambda: None)
-        other.on_success(lambda job, result: told.append("other"))
+        other.on_success(lambda job, result: reported.append("other"))
         with working(first, concurrency=1):  # so that it has no slot for the job once more
             job = first.send("t")
             eventually(lambda: starts(execution_log) == 1)
             assert rescue_all(first) == [job.id]
             with working(other):
                 assert job.wait(PATIENCE).status is State.SUCCEEDED
-                eventually(lambda: told)
+                eventually(lambda: reported)
                 go.set()
-    assert told == ["other"]
+    assert reported == ["other"]

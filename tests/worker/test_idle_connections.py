@@ -1,4 +1,4 @@
-"""A worker gives back the connections that it no longer uses."""
+"""A worker closes the connections that it no longer uses."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ def look():
 """
 
 
-def test_a_job_that_changes_the_default_decimal_context_does_so_for_itself() -> None:
+def test_a_change_to_the_default_decimal_context_stays_within_its_job() -> None:
     def clock() -> datetime:
         decimal.getcontext()  # as a driver does that reads a number in a thread of the worker
         return datetime.now(UTC)

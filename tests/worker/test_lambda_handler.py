@@ -56,7 +56,7 @@ def test_a_job_that_outlasts_the_call_is_killed_and_uses_an_attempt(handler, sto
         assert (long.refresh().status, long.attempt) == ("queued", 1)
 
 
-def test_a_burst_that_is_stopped_without_a_store_has_trouble(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_burst_that_is_stopped_without_a_store_reports_an_error(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     with Rota(f"postgresql:///jobs?host={tmp_path}") as app:
         worker = Worker(app, burst=True)
         worker.start()

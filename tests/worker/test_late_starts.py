@@ -1,4 +1,4 @@
-"""Jobs under a rate that have all waited for the same thing do not go on together."""
+"""Rate-limited jobs that were delayed by the same cause do not all start together."""
 
 import asyncio
 import threading
@@ -72,7 +72,7 @@ def test_a_late_job_under_a_slow_rate_does_not_wait_for_the_next_interval(store_
 
 
 @pytest.mark.all_stores(quick=True)
-def test_the_own_rate_of_a_key_has_a_margin_too(store_url):
+def test_starts_under_a_keys_overridden_rate_are_spaced_with_a_margin(store_url):
     with Rota(store_url) as app:
         task = app.task(lambda account: None, name="call", rate=Limit("1/s", key=lambda account: account, name="api"))
         app.set_limit("api", "20/s", key="big")

@@ -12,7 +12,9 @@ import pytest
 from rota import Rota, current_job
 
 
-def test_the_cause_is_logged_once(shop_db: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_progress_that_a_tasks_own_transaction_blocks_is_logged_once(
+    shop_db: Path, caplog: pytest.LogCaptureFixture, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr("rota.worker.heartbeat._BLOCKED_AFTER", 0.1)
     with Rota(f"sqlite:///{shop_db}", patience=0.2) as app:
 

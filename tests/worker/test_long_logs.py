@@ -1,4 +1,4 @@
-"""A log that outgrows what a run keeps of its beginning and its end."""
+"""A job's log that exceeds the size limits for its beginning and its end."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""An attempt whose job another worker took over can end as it likes: it changes nothing."""
+"""An attempt whose job another worker has taken over changes nothing, however it ends."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ SHORT = 1.5
 @pytest.mark.parametrize("store_url", ["sqlite", "postgres"], indirect=True)
 @pytest.mark.parametrize("kind", ["plain", "coroutine"])
 @pytest.mark.slow(unless="coroutine-sqlite")
-def test_the_slow_end_of_a_timed_out_attempt_leaves_the_one_that_took_over_alone(
+def test_the_late_outcome_of_a_timed_out_attempt_does_not_affect_the_next_attempt(
     store_url: str,
     execution_log: Path,
     kind: str,
@@ -108,7 +108,7 @@ def test_a_worker_that_froze_right_after_a_heartbeat_does_not_consider_its_lease
 
 @pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 @pytest.mark.slow
-def test_no_worker_is_taken_for_lost_when_the_machines_clock_is_set_forward(
+def test_no_worker_is_considered_lost_when_the_machines_clock_is_set_forward(
     store_url: str, execution_log: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """As after a sleep: every lease of a store that goes by this clock has run out at that moment."""

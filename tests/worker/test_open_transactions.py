@@ -1,4 +1,4 @@
-"""Transactions that bodies leave open around their jobs' ends: on Postgres, for a SQLite file has but one writer."""
+"""Tasks that leave their `finish_within` transaction open. Postgres only, because a SQLite file has one writer."""
 
 from __future__ import annotations
 
@@ -68,8 +68,8 @@ def test_a_worker_ends_although_task_functions_left_their_transactions_open(
         with working(app, shutdown_timeout=0.1) as worker:
             paid, undone = forget.enqueue(), forget.enqueue()
             eventually(lambda: len(worker._dispatcher._transactional._unresolved) == 2)  # both functions have returned
-        told = [record for record in caplog.records if "a transaction that is still open at shutdown" in record.getMessage()]
-        assert [record.levelname for record in told] == ["WARNING"] * 2
+        records = [record for record in caplog.records if "a transaction that is still open at shutdown" in record.getMessage()]
+        assert [record.levelname for record in records] == ["WARNING"] * 2
         assert (paid.refresh().status, undone.refresh().status) == (State.RUNNING, State.RUNNING)
         kept[paid.id].commit()
         kept[undone.id].rollback()
@@ -81,7 +81,7 @@ def test_a_worker_ends_although_task_functions_left_their_transactions_open(
 
 
 @pytest.mark.parametrize("lost", ["before the commit", "after the commit"])
-def test_a_connection_that_breaks_around_the_commit_leaves_it_to_the_store_what_is_so(postgres_url: str, lost: str) -> None:
+def test_the_store_decides_the_outcome_when_the_connection_breaks_around_the_commit(postgres_url: str, lost: str) -> None:
     with Rota(postgres_url) as app:
 
         @app.task(retry="0s")

@@ -1,4 +1,4 @@
-"""Workers leave the jobs of a paused queue alone soon after it was paused, and take them up at once when it is resumed."""
+"""Workers stop claiming from a queue soon after it is paused, and claim from it at once when it is resumed."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
 """How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
 
 
-def knows(worker: Worker, *queues: str) -> bool:
+def sees_paused(worker: Worker, *queues: str) -> bool:
     """Whether a worker knows that these queues are paused, and no others."""
     return worker._dispatcher is not None and worker._dispatcher._poller.queues.paused == set(queues)
 
 
-def heard(worker: Worker, *queues: str) -> None:
+def wait_until_paused(worker: Worker, *queues: str) -> None:
     """Wait until it does."""
-    eventually(lambda: knows(worker, *queues))
+    eventually(lambda: sees_paused(worker, *queues))
 
 
 @pytest.mark.parametrize("queues", [None, ["mail", "other"]], ids=["all queues", "named queues"])
@@ -40,7 +40,7 @@ def test_a_sleeping_worker_notices_a_pause_at_once_and_wakes_when_it_ends(app: R
     with working(app, **SELDOM, queues=queues) as worker:
         quick.enqueue().wait(PATIENCE)
         app.pause("mail")
-        heard(worker, "mail")
+        wait_until_paused(worker, "mail")
         jobs = quick.enqueue_many([()] * 5)
         marker = quick.using(queue="other").enqueue()
         assert marker.wait(PATIENCE).status is State.SUCCEEDED
@@ -58,7 +58,7 @@ def test_a_pause_until_a_time_ends_by_itself(app: Rota) -> None:
         quick.enqueue().wait(PATIENCE)
         end = machine_now() + SECOND
         app.pause("mail", until=1.0)
-        eventually(lambda: knows(worker, "mail") or machine_now() > end)
+        eventually(lambda: sees_paused(worker, "mail") or machine_now() > end)
         job = quick.enqueue()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         assert (job.row.claimed_at or 0) >= end
@@ -76,7 +76,7 @@ def test_a_pause_that_ends_while_a_claim_is_pending_is_followed_by_another_claim
         eventually(lambda: poller.asleep and len(poller._poll_times) == 1)
         app.pause("mail", until=1.5)
         job = quick.enqueue()
-        eventually(lambda: knows(worker, "mail") or job.refresh().status is State.SUCCEEDED)
+        eventually(lambda: sees_paused(worker, "mail") or job.refresh().status is State.SUCCEEDED)
         observe_claim = fetcher.observe_claim
 
         def after_the_pause(*reply: Any) -> None:
@@ -88,7 +88,7 @@ def test_a_pause_that_ends_while_a_claim_is_pending_is_followed_by_another_claim
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_pause_that_was_there_before_the_worker_is_honoured(app: Rota) -> None:
+def test_a_pause_from_before_the_workers_start_is_honoured(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
@@ -104,7 +104,7 @@ def test_a_pause_that_was_there_before_the_worker_is_honoured(app: Rota) -> None
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_busy_worker_finishes_what_runs_and_releases_what_has_not_begun(app: Rota) -> None:
+def test_a_busy_worker_finishes_running_jobs_and_releases_unstarted_ones(app: Rota) -> None:
     go, begun = threading.Event(), threading.Semaphore(0)
 
     @app.task(queue="mail")
@@ -153,7 +153,7 @@ def test_a_job_that_becomes_due_during_a_pause_waits_for_the_resume(app: Rota) -
         again = fails_once.enqueue()
         eventually(lambda: tried)
         app.pause("mail")
-        heard(worker, "mail")
+        wait_until_paused(worker, "mail")
         later = fails_once.using(delay=0.1).enqueue()
         go.set()
         eventually(lambda: {again.refresh().status, later.refresh().status} == {State.QUEUED})
@@ -164,13 +164,13 @@ def test_a_job_that_becomes_due_during_a_pause_waits_for_the_resume(app: Rota) -
 
 
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
-def test_an_idle_worker_of_paused_queues_alone_rests(app: Rota) -> None:
+def test_a_worker_whose_queues_are_all_paused_uses_little_cpu(app: Rota) -> None:
     @app.task(queue="mail")
     def quick() -> None: ...
 
     app.pause("mail")
     with working(app, **SELDOM, queues=["mail"]) as worker:
-        heard(worker, "mail")
+        wait_until_paused(worker, "mail")
         job = quick.enqueue()
         pause = threading.Event()
         pause.wait(1.5)  # the looks that follow falling asleep
@@ -195,7 +195,7 @@ def test_under_limits_a_paused_queue_takes_no_permit_from_another(app: Rota) -> 
     with working(app, **SELDOM) as worker:
         for job in served:
             assert job.wait(PATIENCE).status is State.SUCCEEDED
-        heard(worker, "mail")
+        wait_until_paused(worker, "mail")
         assert {job.refresh().status for job in waiting} <= {State.QUEUED, State.HELD}
         app.resume("mail")
         for job in waiting:

@@ -205,7 +205,7 @@ def test_a_stream_of_delayed_jobs_shares_its_reads_and_hides_no_new_queue(rig, m
     assert job.refresh().status == "running"
 
 
-def test_a_worker_that_steps_aside_leaves_wakeups_to_others(rig):
+def test_step_aside_clears_the_workers_asleep_flag_in_the_store(rig):
     rig.fall_asleep()
     assert [row.asleep for row in rig.app.store.workers()] == [True]
     rig.poller.step_aside()

@@ -16,12 +16,12 @@ from support.workers import eventually, working
 
 
 @pytest.fixture
-def eager(monkeypatch: pytest.MonkeyPatch) -> None:
+def large_prefetch(monkeypatch: pytest.MonkeyPatch) -> None:
     """Workers keep up to 20 jobs in flight, as after many quick jobs, however slow the computer."""
     monkeypatch.setattr(Prefetch, "claim_size", lambda _, in_flight, *__: 0 if in_flight else 20)
 
 
-@pytest.mark.usefixtures("eager")
+@pytest.mark.usefixtures("large_prefetch")
 @pytest.mark.all_stores
 def test_jobs_that_waited_too_long_are_released_and_keep_their_order(app: Rota, go: threading.Event) -> None:
     ran: list[int] = []
@@ -40,9 +40,9 @@ def test_jobs_that_waited_too_long_are_released_and_keep_their_order(app: Rota, 
     assert ran == list(range(50))
 
 
-@pytest.mark.usefixtures("eager")
+@pytest.mark.usefixtures("large_prefetch")
 @pytest.mark.slow
-def test_jobs_are_released_from_a_line_that_moves_slowly(app: Rota, go: threading.Event) -> None:
+def test_prefetched_jobs_are_released_when_the_jobs_ahead_of_them_are_slow(app: Rota, go: threading.Event) -> None:
     @app.task
     def step() -> None:
         go.wait(0.2)
@@ -53,7 +53,7 @@ def test_jobs_are_released_from_a_line_that_moves_slowly(app: Rota, go: threadin
         go.set()
 
 
-@pytest.mark.usefixtures("eager")
+@pytest.mark.usefixtures("large_prefetch")
 def test_jobs_behind_a_task_that_is_known_to_be_slow_are_released_at_once(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -70,7 +70,7 @@ def test_jobs_behind_a_task_that_is_known_to_be_slow_are_released_at_once(
         go.set()
 
 
-@pytest.mark.usefixtures("eager")
+@pytest.mark.usefixtures("large_prefetch")
 @pytest.mark.slow
 @pytest.mark.all_stores
 def test_a_claim_of_large_jobs_is_small_and_the_rest_follow_without_a_poll(app: Rota) -> None:

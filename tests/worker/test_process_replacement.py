@@ -1,4 +1,4 @@
-"""A process for isolated bodies that died or stopped between two of them is replaced."""
+"""An isolated process that died or froze between two jobs is replaced."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.parametrize("store_url", ["sqlite"], indirect=True)
 
 
 @pytest.mark.slow
-def test_one_that_was_killed_costs_no_attempt(isolated: Rota) -> None:
+def test_an_idle_process_that_was_killed_costs_no_attempt(isolated: Rota) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.process_id.enqueue().wait(PATIENCE).result()
         os.kill(former, signal.SIGKILL)
@@ -30,7 +30,7 @@ def test_one_that_was_killed_costs_no_attempt(isolated: Rota) -> None:
 
 
 @pytest.mark.slow
-def test_one_that_does_not_begin_its_next_task_function_is_killed(isolated: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_process_that_does_not_start_its_next_job_is_killed(isolated: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     with working(isolated, concurrency=1):
         former = isolated_tasks.process_id.enqueue().wait(PATIENCE).result()
         os.kill(former, signal.SIGSTOP)

@@ -1,4 +1,4 @@
-"""The start of a process for an isolated body, its imports included, has an end: a limit, or the word to stop."""
+"""The startup of an isolated process, imports included, is ended by a time limit or a stop request."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def store_url() -> str:
 @pytest.mark.parametrize(
     ("task", "limit"), [(never_imported.never_begun, "0.4 s"), (never_imported.never_begun_in_its_time, "1 s")]
 )
-def test_an_import_without_end_fails_at_the_limit_and_its_slot_goes_on(
+def test_a_hung_import_fails_at_the_start_timeout_and_frees_its_slot(
     endless_import: Rota, monkeypatch: pytest.MonkeyPatch, task: Any, limit: str
 ) -> None:
     monkeypatch.setattr("rota.execution.isolation.child.START_TIMEOUT", 0.4)
@@ -52,7 +52,7 @@ def test_a_job_is_released_if_no_process_can_be_started(isolated: Rota) -> None:
     assert former.status is State.FAILED
 
 
-def test_the_imports_are_not_the_task_functions_time(store_url: str) -> None:
+def test_import_time_does_not_count_toward_the_timeout(store_url: str) -> None:
     slowly_imported.app.url = store_url
     with slowly_imported.app as app, working(app):
         assert slowly_imported.quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED

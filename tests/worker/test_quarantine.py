@@ -1,4 +1,4 @@
-"""A job that waits to run alone, because it was repeatedly lost with its worker, heeds what an operator does."""
+"""A job that waits to run alone, because it was repeatedly lost with its worker, obeys an operator's commands."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ LOSSES = 4
 
 
 @pytest.mark.parametrize("paused", ["queue", "task"])
-def test_a_pause_releases_it_without_using_an_attempt(
+def test_a_pause_releases_a_quarantined_job_without_using_an_attempt(
     app: Rota, go: threading.Event, paused: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr("rota.worker.dispatch.quarantine.MIN_DRAIN_TIMEOUT", 10 * PATIENCE)

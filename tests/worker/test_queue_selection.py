@@ -13,7 +13,7 @@ from rota.testing.contract.limits.helpers import join_worker
 from support.workers import eventually, working
 
 
-def told(app: Rota, caplog: pytest.LogCaptureFixture, queues: Sequence[str] | None) -> list[str]:
+def startup_warnings(app: Rota, caplog: pytest.LogCaptureFixture, queues: Sequence[str] | None) -> list[str]:
     """What a worker of these queues warned of when it had started."""
     app.task(name="send", queue="mail")(lambda: None)
     with caplog.at_level(logging.INFO, "rota"), working(app, queues=queues, name="postman"):
@@ -28,13 +28,13 @@ def told(app: Rota, caplog: pytest.LogCaptureFixture, queues: Sequence[str] | No
 def test_queues_that_tasks_declare_get_no_warning(
     app: Rota, caplog: pytest.LogCaptureFixture, queues: list[str] | None
 ) -> None:
-    assert told(app, caplog, queues) == []
+    assert startup_warnings(app, caplog, queues) == []
 
 
 def test_each_unused_queue_gets_a_warning_and_is_still_served(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     app.send("elsewhere")
-    said = told(app, caplog, ["mail", "mial", "reprots"])
-    assert said == [
+    warnings = startup_warnings(app, caplog, ["mail", "mial", "reprots"])
+    assert warnings == [
         f"no job is on queue {name!r}, which this worker serves, and no task of its app names it: check the spelling. "
         "Known queues: 'default', 'mail'"
         for name in ("mial", "reprots")
@@ -44,7 +44,7 @@ def test_each_unused_queue_gets_a_warning_and_is_still_served(app: Rota, caplog:
 @pytest.mark.parametrize("delay", [0, 3600])
 def test_a_queue_with_waiting_jobs_gets_no_warning(app: Rota, caplog: pytest.LogCaptureFixture, delay: float) -> None:
     app.named("send").using(queue="bulk", delay=delay).enqueue()
-    assert told(app, caplog, ["bulk", "mail"]) == []
+    assert startup_warnings(app, caplog, ["bulk", "mail"]) == []
 
 
 @pytest.mark.all_stores
@@ -55,7 +55,7 @@ def test_held_jobs_of_an_undeclared_queue_keep_their_priority(app: Rota) -> None
     jobs = [send.enqueue("low") for _ in range(3)] + [send.using(queue="x", priority=5).enqueue("high") for _ in range(3)]
     other = join_worker(app.store, "send", now=None)
     assert app._limit_registry is not None
-    found = app.store.admit(ClaimRequest(other, ("default", "x"), 10, 10), app._limit_registry)
+    found = app.store.admit(ClaimRequest(other, ("default", "x"), limit=10, slots=10), app._limit_registry)
     assert (len(found.claimed), found.held) == (1, 6)
     [blocker] = found.claimed
     app.store.finish(other, [Completion(blocker.id, blocker.claim, Succeeded(), permits=found.permits[blocker.id])])

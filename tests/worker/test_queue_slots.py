@@ -66,7 +66,7 @@ def test_workers_with_a_full_queue_are_not_the_only_ones_woken(app: Rota) -> Non
 
 
 @pytest.mark.slow
-def test_a_queue_with_one_slot_is_worked_off_without_polls(app: Rota) -> None:
+def test_a_queue_with_one_slot_is_drained_without_polls(app: Rota) -> None:
     slot = threading.Lock()
 
     @app.task(name="encode", queue="video", max_attempts=1, concurrency=3)

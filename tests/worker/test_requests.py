@@ -106,20 +106,20 @@ def test_a_quiet_worker_serves_no_queue_and_stays_quiet_after_a_lost_lease(app: 
 
 
 def test_a_stop_is_a_graceful_shutdown_that_cannot_be_undone(app: Rota, go: threading.Event) -> None:
-    began, told = threading.Event(), threading.Event()
+    began, asked_to_stop = threading.Event(), threading.Event()
 
     @app.task(name="slow")
     def slow() -> None:
         began.set()
         eventually(lambda: current_job().should_stop)
-        told.set()
+        asked_to_stop.set()
         go.wait(PATIENCE)
 
     job = slow.enqueue()
     with working(app, name="w", shutdown_timeout=PATIENCE) as worker:
         assert began.wait(PATIENCE)
         app.stop_workers("w")
-        assert told.wait(PATIENCE)
+        assert asked_to_stop.wait(PATIENCE)
         with pytest.raises(NotSupported, match="a shutdown cannot be undone"):
             app.resume_workers("w")
         go.set()

@@ -1,4 +1,4 @@
-"""An attempt that failed is followed by another, when and where the policy or the body says."""
+"""A failed attempt is retried when the retry policy or the task function specifies."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_the_policy_decides_how_long_the_next_attempt_waits(app: Rota) -> None:
 
 
 @pytest.mark.all_stores
-def test_a_job_that_is_out_of_attempts_stays_failed_with_each_attempt_remembered(app: Rota) -> None:
+def test_a_job_that_is_out_of_attempts_stays_failed_with_each_attempt_recorded(app: Rota) -> None:
     @app.task(retry=0, max_attempts=3)
     def bad() -> None:
         raise ValueError("no")
@@ -38,7 +38,7 @@ def test_a_job_that_is_out_of_attempts_stays_failed_with_each_attempt_remembered
     assert [(attempt.outcome, attempt.attempt) for attempt in job.attempts()] == [("again", 1), ("again", 2), ("failed", 3)]
 
 
-def test_a_task_function_may_ask_for_its_own_wait(app: Rota) -> None:
+def test_a_task_function_can_choose_its_retry_delay(app: Rota) -> None:
     @app.task(retry=None)
     def bad() -> None:
         raise Retry(after=100, reason="the partner is busy")
@@ -49,7 +49,7 @@ def test_a_task_function_may_ask_for_its_own_wait(app: Rota) -> None:
     assert (job.attempt, job.reason) == (1, "the partner is busy")
 
 
-def test_a_task_function_may_give_up(app: Rota) -> None:
+def test_a_task_function_can_abandon_its_job(app: Rota) -> None:
     @app.task
     def bad() -> None:
         raise Abandon("order 42 was refunded")
@@ -75,12 +75,12 @@ def test_a_snooze_uses_no_attempt(app: Rota) -> None:
     assert (job.result(), job.attempt) == (4, 1)
 
 
-@pytest.mark.parametrize("answer", [None, "abc", float("nan"), -5, 1e18])
+@pytest.mark.parametrize("delay", [None, "abc", float("nan"), -5, 1e18])
 @pytest.mark.all_stores
 @pytest.mark.slow(unless="nan|18")
 @pytest.mark.full(unless="sqlite|18")
-def test_an_absurd_wait_hurts_nobody_else(app: Rota, answer: object) -> None:
-    @app.task(retry=lambda attempt, error: answer)
+def test_an_absurd_retry_delay_affects_no_other_job(app: Rota, delay: object) -> None:
+    @app.task(retry=lambda attempt, error: delay)
     def bad() -> None:
         raise ValueError("no")
 

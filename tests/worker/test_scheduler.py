@@ -1,4 +1,4 @@
-"""Workers fire schedules whatever their slots do, and leave the store alone in between."""
+"""Workers enqueue scheduled runs even without a free slot, and barely use the store between runs."""
 
 from __future__ import annotations
 
@@ -32,7 +32,10 @@ def test_a_worker_without_a_free_slot_still_enqueues_scheduled_runs() -> None:
 @pytest.mark.parametrize("error", [StoreUnavailable, RuntimeError])
 @pytest.mark.slow(unless="Unavailable-True|Error-False")
 def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: type[Exception], after: bool) -> None:
-    clock, plan = Clock(datetime(2030, 1, 1, tzinfo=UTC)), Plan("enqueue_periodic", 1, error("it broke"), after)
+    clock, plan = (
+        Clock(datetime(2030, 1, 1, tzinfo=UTC)),
+        Plan(operation="enqueue_periodic", on=1, error=error("it broke"), after=after),
+    )
     with Rota("memory://", clock=clock) as app:
         app.task(name="tick")(lambda: None).schedule("* * * * * *")
         app.drain()
@@ -47,7 +50,7 @@ def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: typ
 @pytest.mark.parametrize(("operation", "calls"), [("schedules", 1), ("put_schedules", 0), ("enqueue_periodic", 0)])
 @pytest.mark.slow(unless="enqueue_periodic")
 def test_between_scheduled_runs_a_worker_polls_seldom_and_writes_nothing(operation: str, calls: int) -> None:
-    plan = Plan(operation, 1_000, RuntimeError(), after=False)
+    plan = Plan(operation, on=1_000, error=RuntimeError(), after=False)
     with Rota("memory://") as app:
         task = app.task(name="seldom")(lambda: None)
         task.schedule("0 0 * feb mon#5")

@@ -1,4 +1,4 @@
-"""A job's second run reads its steps only if the claim says that it has saved something."""
+"""A job's second run reads its steps only if the claim shows that it has saved some."""
 
 from __future__ import annotations
 

@@ -7,7 +7,7 @@ from rota.worker import Worker
 from support.patience import PATIENCE
 
 
-def test_a_burst_prunes_what_the_check_reports(store_url, monkeypatch):
+def test_a_burst_prunes_the_old_jobs_that_the_health_check_reports(store_url, monkeypatch):
     monkeypatch.setattr("rota.rules.retention.MIN_BATCH", 2)
     monkeypatch.setattr("rota.worker.retention._EXIT_BUDGET", PATIENCE)
     monkeypatch.setattr("rota.worker.retention._STOP_TIMEOUT", PATIENCE)

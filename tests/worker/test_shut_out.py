@@ -20,7 +20,7 @@ pytestmark = pytest.mark.all_stores
 
 
 @pytest.mark.parametrize("reconnects", [False, True])
-def test_it_finishes_its_running_job_and_claims_no_other(
+def test_a_shut_out_worker_finishes_its_running_job_and_claims_no_other(
     app: Rota, go: threading.Event, reconnects: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     began = threading.Event()
@@ -44,7 +44,7 @@ def test_it_finishes_its_running_job_and_claims_no_other(
     assert app.workers() == []
 
 
-def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: threading.Event) -> None:
+def test_a_shut_out_worker_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: threading.Event) -> None:
     begun = threading.Event()
     app.task(name="export", max_attempts=1)(lambda: (begun.set(), go.wait(PATIENCE)))
     with working(app, shutdown_timeout=0.1) as worker:
@@ -56,14 +56,14 @@ def test_it_releases_a_job_that_outlasts_the_shutdown_timeout(app: Rota, go: thr
     assert (job.refresh().status, job.attempt) == (State.QUEUED, 0)
 
 
-def test_check_does_not_report_it_as_crashed(app: Rota) -> None:
+def test_check_does_not_report_a_shut_out_worker_as_crashed(app: Rota) -> None:
     app.send("export")
     claimed(app)
     shut_out(app.store)
     assert "fallen" not in [problem.name for problem in app.check()]
 
 
-def test_it_keeps_its_lease_until_it_leaves(store) -> None:
+def test_a_shut_out_worker_keeps_its_lease_until_it_leaves(store) -> None:
     worker, id = join(store, now=machine_now()), queued(store)
     claim(store, worker)
     [row] = store.workers()
@@ -75,7 +75,7 @@ def test_it_keeps_its_lease_until_it_leaves(store) -> None:
     assert (state(store, id), store.workers()) == (State.QUEUED, [])
 
 
-def test_its_jobs_are_rescued_if_it_dies(store) -> None:
+def test_the_jobs_of_a_shut_out_worker_are_rescued_if_it_dies(store) -> None:
     now = machine_now()
     job = running(store, worker := join(store, now=now))
     queued(store)

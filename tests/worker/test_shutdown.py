@@ -1,4 +1,4 @@
-"""A stop claims no more, waits for what runs, hands back the rest, and leaves nothing behind."""
+"""A stopping worker claims no more jobs, waits for running ones, releases the rest, and leaves nothing behind."""
 
 from __future__ import annotations
 
@@ -49,8 +49,8 @@ def test_a_stop_from_code_logs_nothing_about_signals(app: Rota, caplog: pytest.L
     caplog.set_level("INFO", "rota")
     with working(app, shutdown_timeout=5):
         pass
-    [said] = [line for line in caplog.messages if line.startswith("stopping")]
-    assert said == "stopping: 0 running, with 5 s to finish"
+    [message] = [line for line in caplog.messages if line.startswith("stopping")]
+    assert message == "stopping: 0 running, with 5 s to finish"
 
 
 @pytest.mark.all_stores
@@ -172,14 +172,14 @@ def test_a_repeated_sigterm_is_a_new_request_only_after_a_while(app: Rota, monke
             assert worker._signals == requests
 
 
-def test_stopping_twice_is_fine(app: Rota) -> None:
+def test_a_worker_can_be_stopped_twice(app: Rota) -> None:
     worker = Worker(app)
     worker.start()
     worker.stop()
     worker.stop()
 
 
-def test_a_stop_at_once_is_fine(app: Rota) -> None:
+def test_a_worker_can_be_stopped_right_after_its_start(app: Rota) -> None:
     for _ in range(20):
         worker = Worker(app)
         worker.start()
@@ -194,12 +194,12 @@ def test_a_worker_that_never_started_can_be_stopped(app: Rota) -> None:
     worker.stop()
 
 
-def test_a_worker_starts_once(app: Rota) -> None:
+def test_a_worker_cannot_be_started_twice(app: Rota) -> None:
     with working(app) as worker, pytest.raises(ConfigError, match="create a new one"):
         worker.start()
 
 
-def test_a_stop_before_the_store_is_there_ends_soon(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_stop_returns_soon_although_the_store_was_never_available(tmp_path: Path, caplog: pytest.LogCaptureFixture) -> None:
     app = Rota("postgresql://nobody@/none?host=/nowhere")
 
     @app.task

@@ -40,7 +40,7 @@ __all__ = ["clock", "memory"]
 
 def test_a_worker_serves_every_queue_with_jobs_but_remembers_few_empty_ones(memory, monkeypatch):
     monkeypatch.setattr("rota.worker.dispatch.queue_set._MAX_REMEMBERED_QUEUES", 2)
-    queues = QueueSet(memory.store, memory.now, lambda: 0.0, None, [])
+    queues = QueueSet(memory.store, memory.now, clock=lambda: 0.0, queues=None, declared_queues=[])
     jobs = [memory.named("greet").using(queue=queue).enqueue() for queue in "abcd"]
     queues.discover()
     assert sorted(queues.names) == list("abcd")

@@ -32,11 +32,27 @@ def slots():
 @pytest.fixture
 def attempt():
     def new(*limits, as_rates=False, worker="current", start_by=math.inf, priority=0):
-        job = replace(Claimed("id", "task", "default", "{}", 1, 0, 1, 0, 0, None, 0, None), priority=priority)
+        job = replace(
+            Claimed(
+                "id",
+                "task",
+                "default",
+                args="{}",
+                claim=1,
+                excused=0,
+                max_attempts=1,
+                priority=0,
+                due=0,
+                key=None,
+                unknown_releases=0,
+                context=None,
+            ),
+            priority=priority,
+        )
         partitions = tuple((limit, "") for limit in limits)
         made = Attempt(job, task, worker, () if as_rates else partitions)
         if as_rates:
-            made.reserve(Reservation(partitions, start_by, 0, {}))
+            made.reserve(Reservation(rates=partitions, start_by=start_by, misses=0, paid_until={}))
         return made
 
     with Rota("memory://") as app:
@@ -99,7 +115,20 @@ def test_a_hung_retry_policy_is_replaced_only_for_its_own_task(slots):
         return 1
 
     with Rota("memory://") as app, virtual_time(lambda: seconds[0] * 10**9, time.time_ns):
-        job = Claimed("id", "task", "default", "{}", 1, 0, 5, 0, 0, None, 0, None)
+        job = Claimed(
+            "id",
+            "task",
+            "default",
+            args="{}",
+            claim=1,
+            excused=0,
+            max_attempts=5,
+            priority=0,
+            due=0,
+            key=None,
+            unknown_releases=0,
+            context=None,
+        )
         hung, other = (
             Attempt(job, app.task(lambda: None, name=name, timeout=1, retry=retry)) for name, retry in (("a", hang), ("b", 77))
         )

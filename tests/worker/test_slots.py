@@ -1,4 +1,4 @@
-"""As many bodies run at once as there are slots, in their order, and no claimed job waits long for one."""
+"""A worker runs as many jobs at once as it has slots, in order, and no claimed job waits long for a slot."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_slots_are_shared_by_threads_coroutines_and_processes(isolated: Rota, ex
 
 
 @pytest.mark.all_stores
-def test_the_larger_priority_runs_first_and_the_older_among_equals(app: Rota) -> None:
+def test_jobs_run_by_priority_and_then_by_age(app: Rota) -> None:
     order: list[str] = []
 
     @app.task
@@ -80,8 +80,8 @@ def test_jobs_prefetched_behind_a_slow_one_are_released(app: Rota) -> None:
         with working(app, concurrency=2):
             eventually(lambda: app.stats().states[State.SUCCEEDED] == 599, within=PATIENCE)
         go.set()
-    handed_back = [job.refresh().row.excused for job in many]
-    assert max(handed_back) <= 3, "a job went back and forth"
+    releases = [job.refresh().row.excused for job in many]
+    assert max(releases) <= 3, "a job went back and forth"
 
 
 def test_forty_quick_jobs_do_not_wait_behind_a_slow_one(app: Rota) -> None:

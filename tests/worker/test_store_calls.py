@@ -1,4 +1,4 @@
-"""Each call to the store fails once in turn, before it was done or after: the worker goes on and no job is lost."""
+"""Each store call fails once, before or after it takes effect: the worker continues and loses no job."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ class Plan:
 
 @pytest.mark.parametrize(("store_url", "operation", "error", "after"), CASES, indirect=["store_url"])
 @pytest.mark.full(unless="before|postgres.*StoreUnavailable")
-def test_a_call_that_fails_once_loses_nothing(
+def test_a_store_call_that_fails_once_loses_no_job(
     app: Rota, execution_log: Path, operation: str, error: type[Exception], after: bool
 ) -> None:
     plan = Plan(operation, 1 if operation in ONCE else 2, error("for once"), after)
@@ -100,7 +100,7 @@ def test_a_call_that_fails_once_loses_nothing(
     true = app.store
     faulty = Faulty(true, plan)
     if operation == "reconcile":  # a worker reconciles only after it has lost a reply
-        faulty = Faulty(faulty, Plan("answered", 1, StoreUnavailable("the reply was lost"), after=True))  # type: ignore[arg-type]
+        faulty = Faulty(faulty, Plan(operation="answered", on=1, error=StoreUnavailable("the reply was lost"), after=True))  # type: ignore[arg-type]
     app._lazy_store._store = faulty  # type: ignore[assignment]
     try:
         with working(app, concurrency=2, lease=6, poll=0.2):
@@ -120,7 +120,7 @@ def test_a_call_that_fails_once_loses_nothing(
     assert operation in ("leave", "join") or app.workers() == []
 
 
-def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) -> None:
+def test_an_outcome_that_the_store_rejects_does_not_end_the_worker(app: Rota) -> None:
     """The store refuses one job's outcome for good; the others' are written."""
 
     @app.task(keep_result=True)
@@ -150,7 +150,7 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
 
     jobs = quick.enqueue_many([(number,) for number in range(20)])
     true = app.store
-    app._lazy_store._store = Picky(true, Plan("none", 0, RuntimeError(), False))  # type: ignore[assignment]
+    app._lazy_store._store = Picky(true, Plan(operation="none", on=0, error=RuntimeError(), after=False))  # type: ignore[assignment]
     try:
         with working(app, concurrency=4):
             for job in jobs:
@@ -162,7 +162,7 @@ def test_an_outcome_that_no_store_can_take_does_not_end_the_worker(app: Rota) ->
     assert jobs[7].row.result is None
 
 
-class Away(Faulty):
+class Unavailable(Faulty):
     """The store, which cannot be reached as long as `gone` is set. A call that fails sets `refused`."""
 
     def __init__(self, store: Store, gone: threading.Event, refused: threading.Event) -> None:
@@ -170,12 +170,12 @@ class Away(Faulty):
         self._gone = gone
         self._refused = refused
 
-    def clone(self) -> Away:
-        return Away(self._store.clone(), self._gone, self._refused)
+    def clone(self) -> Unavailable:
+        return Unavailable(self._store.clone(), self._gone, self._refused)
 
-    def open_channel(self) -> Away:
+    def open_channel(self) -> Unavailable:
         self._refuse_if_gone()
-        return Away(self._store.open_channel(), self._gone, self._refused)  # type: ignore[arg-type]
+        return Unavailable(self._store.open_channel(), self._gone, self._refused)  # type: ignore[arg-type]
 
     def __getattr__(self, name: str) -> Any:
         found = getattr(self._store, name)
@@ -195,7 +195,7 @@ class Away(Faulty):
 
 
 @pytest.mark.parametrize("comes_back", [True, False])
-def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_task_function(
+def test_a_stop_waits_for_an_unavailable_store_until_the_shutdown_timeout(
     app: Rota, comes_back: bool, caplog: pytest.LogCaptureFixture
 ) -> None:
     gone, begun, go = threading.Event(), threading.Event(), threading.Event()
@@ -207,7 +207,7 @@ def test_a_stop_while_the_store_is_unavailable_waits_for_it_as_long_as_for_a_tas
         go.wait(PATIENCE)
 
     true = app.store
-    app._lazy_store._store = Away(true, gone, refused)  # type: ignore[assignment]
+    app._lazy_store._store = Unavailable(true, gone, refused)  # type: ignore[assignment]
     worker = Worker(app, shutdown_timeout=PATIENCE if comes_back else 1.5)
     try:
         worker.start()

@@ -1,4 +1,4 @@
-"""Bodies of every kind run, see what they may see, and end as they end."""
+"""Sync, async and isolated task functions: where they run, what they see, and how their errors end the job."""
 
 from __future__ import annotations
 
@@ -78,9 +78,9 @@ def test_coroutines_run_on_one_loop_of_the_worker(app: Rota) -> None:
         return threading.current_thread().name, id(asyncio.get_running_loop())
 
     with working(app):
-        places = {job.wait(PATIENCE).result() for job in where.enqueue_many([()] * 5)}
-    assert len(places) == 1
-    assert places.pop()[0] == "rota-loop"
+        locations = {job.wait(PATIENCE).result() for job in where.enqueue_many([()] * 5)}
+    assert len(locations) == 1
+    assert locations.pop()[0] == "rota-loop"
 
 
 @pytest.mark.slow
@@ -195,7 +195,7 @@ def test_a_context_variable_set_in_a_task_function_is_gone_in_the_next(app: Rota
     "finish", [lambda function: asyncio.run(function()), lambda function: async_to_sync(function)()], ids=["run", "to_sync"]
 )
 @pytest.mark.slow(unless="to_sync-10")
-def test_a_plain_task_function_may_run_a_loop_and_enqueue_by_both_ways(
+def test_a_plain_task_function_may_run_a_loop_and_use_enqueue_and_aenqueue(
     app: Rota, concurrency: int, finish: Callable[[Callable[[], Coroutine[Any, Any, None]]], None]
 ) -> None:
     @app.task

@@ -104,7 +104,9 @@ def test_a_job_that_saved_nothing_under_version_1_gets_the_new_version(app: Rota
 
 @pytest.mark.parametrize("coroutine", [False, True])
 @pytest.mark.slow(unless="True")
-def test_a_rollback_costs_a_job_nothing(deploy: Deploy, clock: Clock, calls: list[str], coroutine: bool) -> None:
+def test_a_rollback_uses_no_attempt_of_a_job_that_needs_the_newer_version(
+    deploy: Deploy, clock: Clock, calls: list[str], coroutine: bool
+) -> None:
     options = {"coroutine": coroutine, "at_most_once": True, "max_attempts": 1}
     old, new = deploy(1, **options), deploy(2, **options)
     job, next_one = begun(new, sequence="s", halt=True), begun(new, sequence="s")

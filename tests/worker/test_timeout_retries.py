@@ -1,4 +1,4 @@
-"""What follows a time-out is the retry policy's to say; a function of the user's that blocks there holds up nobody."""
+"""The retry policy decides what follows a timeout, and a retry function that hangs there does not block the worker."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from support.patience import PATIENCE
 from support.workers import eventually, working
 from worker.timers import StartTimeout
 
-TOLD = "timed out after 0.1 s (the retry function did not return within 0.3 s; using the default policy's delay)"
+REASON = "timed out after 0.1 s (the retry function did not return within 0.3 s; using the default policy's delay)"
 
 
 @pytest.fixture
@@ -74,7 +74,7 @@ def test_the_log_does_not_wait_for_the_retry_function(
 
 
 @pytest.mark.usefixtures("short_policy_timeout")
-def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slot_goes_on(
+def test_a_hung_retry_function_gives_the_default_delay_and_frees_the_slot(
     app: Rota, go: threading.Event, start_timeout: StartTimeout
 ) -> None:
     asked: list[float] = []
@@ -97,7 +97,7 @@ def test_where_the_retry_function_blocks_the_job_waits_as_by_default_and_its_slo
         job = stuck.enqueue()
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         [attempt] = eventually(job.attempts)
-        assert (job.refresh().reason, job.row.due - attempt.ended_at) == (TOLD, 3_000_000)
+        assert (job.refresh().reason, job.row.due - attempt.ended_at) == (REASON, 3_000_000)
         assert attempt.took <= (eventually(lambda: asked)[0] - before) * SECOND  # without the wait for the retry function
         go.set()
 
@@ -122,7 +122,7 @@ def test_a_hung_retry_function_is_not_called_again_until_it_returns(
         for number in (1, 2):
             job = stuck.enqueue(number)
             eventually(lambda job=job: job.refresh().status is State.SCHEDULED)
-            assert job.reason == TOLD
+            assert job.reason == REASON
         assert len(eventually(lambda: asked)) == 1
         go.set()
         eventually(lambda: not any(thread.name == "rota-timeout" for thread in threading.enumerate()))
@@ -150,15 +150,13 @@ def test_the_last_attempt_fails_without_mentioning_a_retry_delay(
     assert (job.status, job.reason) == (State.FAILED, "timed out after 0.1 s")
 
 
-def test_a_retry_function_that_blocks_does_not_keep_the_worker_from_its_end(
-    app: Rota, go: threading.Event, start_timeout: StartTimeout
-) -> None:
-    asked, answered = threading.Event(), threading.Event()
+def test_a_hung_retry_function_does_not_block_the_shutdown(app: Rota, go: threading.Event, start_timeout: StartTimeout) -> None:
+    asked, returned = threading.Event(), threading.Event()
 
     def ask(attempt: int, error: BaseException) -> float:
         asked.set()
         go.wait(PATIENCE)
-        answered.set()
+        returned.set()
         return 100
 
     @app.task(timeout=0.1, retry=ask)
@@ -169,5 +167,5 @@ def test_a_retry_function_that_blocks_does_not_keep_the_worker_from_its_end(
     with working(app, shutdown_timeout=0.1):
         job = stuck.enqueue()
         assert asked.wait(PATIENCE)
-    assert not answered.is_set()
+    assert not returned.is_set()
     assert job.refresh().status is not State.RUNNING

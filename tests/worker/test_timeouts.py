@@ -1,4 +1,4 @@
-"""A body that outruns its time is recorded as failed, whatever it is, and does not use up the worker."""
+"""A job of any kind that exceeds its timeout is recorded as failed, and does not exhaust the worker."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ def runners() -> int:
     return sum(1 for thread in threading.enumerate() if thread.name.startswith("rota-runner"))
 
 
-def test_a_stuck_thread_is_recorded_at_the_limit_and_its_slot_replaced(app: Rota) -> None:
+def test_a_hung_thread_fails_at_its_timeout_and_its_slot_is_replaced(app: Rota) -> None:
     go = threading.Event()
 
     @app.task(timeout=0.3, max_attempts=1)
@@ -62,7 +62,7 @@ def test_the_late_result_of_a_timed_out_thread_is_ignored(app: Rota, start_timeo
     assert job.refresh().status is State.FAILED
 
 
-def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota, start_timeout: StartTimeout) -> None:
+def test_hung_task_functions_beyond_the_concurrency_keep_their_slots(app: Rota, start_timeout: StartTimeout) -> None:
     go = threading.Event()
 
     @app.task(timeout=0.1, max_attempts=1)
@@ -83,7 +83,7 @@ def test_stuck_task_functions_beyond_the_slots_keep_theirs(app: Rota, start_time
 
 
 @pytest.mark.slow
-def test_hundreds_of_task_functions_that_end_at_their_limit_cost_no_thread(app: Rota) -> None:
+def test_hundreds_of_task_functions_that_end_at_their_timeout_leak_no_thread(app: Rota) -> None:
     pause = threading.Event()
 
     @app.task(timeout=0.02, max_attempts=1)
@@ -109,7 +109,7 @@ def test_hundreds_of_task_functions_that_end_at_their_limit_cost_no_thread(app: 
         eventually(lambda: not worker._slots.timed)
 
 
-def test_a_coroutine_is_cancelled_at_its_limit_and_cleans_up(app: Rota, start_timeout: StartTimeout) -> None:
+def test_a_coroutine_is_cancelled_at_its_timeout_and_cleans_up(app: Rota, start_timeout: StartTimeout) -> None:
     cleaned = threading.Event()
 
     @app.task(timeout=0.2, max_attempts=1)
@@ -126,7 +126,7 @@ def test_a_coroutine_is_cancelled_at_its_limit_and_cleans_up(app: Rota, start_ti
     assert cleaned.is_set()
 
 
-def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
+def test_a_coroutine_that_swallows_its_cancellation_still_times_out(
     app: Rota, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
     monkeypatch.setattr("rota.worker.dispatch.timeouts._INTERRUPT_GRACE", 0.3)
@@ -151,7 +151,7 @@ def test_a_coroutine_that_swallows_its_cancellation_is_recorded_all_the_same(
         go.set()
 
 
-def test_an_isolated_task_function_is_killed_at_its_limit_and_tried_again(
+def test_an_isolated_task_function_is_killed_at_its_timeout_and_retried(
     isolated: Rota, execution_log: Path, start_timeout: StartTimeout
 ) -> None:
     with working(isolated):

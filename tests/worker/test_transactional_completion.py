@@ -1,4 +1,4 @@
-"""Jobs that their bodies finish in the transaction that holds their effects."""
+"""Jobs that finish in the same transaction as their effects, with `finish_within`."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ def warnings_in(caplog: pytest.LogCaptureFixture) -> list[str]:
     return [record.getMessage() for record in caplog.records if record.levelno >= logging.WARNING]
 
 
-def said(caplog: pytest.LogCaptureFixture, line: str) -> int:
+def times_logged(caplog: pytest.LogCaptureFixture, line: str) -> int:
     return sum(record.getMessage() == line for record in caplog.records)
 
 
-def test_effects_and_the_success_come_together(app: Rota, store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_effects_and_the_success_commit_together(app: Rota, store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
 
     @app.task(name="pay", keep_result=True)
@@ -47,7 +47,7 @@ def test_effects_and_the_success_come_together(app: Rota, store_url: str, caplog
     with working(app):
         job = pay.enqueue()
         assert job.wait(PATIENCE).result() == 7
-        eventually(lambda: said(caplog, "ran pay") == 1)
+        eventually(lambda: times_logged(caplog, "ran pay") == 1)
     assert effects(store_url) == [job.id]
     assert (job.attempt, job.attempts(), warnings_in(caplog)) == (1, [], [])
 
@@ -72,7 +72,7 @@ def test_a_waiter_sees_the_success_at_the_commit_and_not_before(app: Rota, store
     assert seen == [State.RUNNING]
 
 
-def test_a_rollback_leaves_the_job_to_its_retries(app: Rota, store_url: str) -> None:
+def test_a_job_whose_transaction_rolls_back_with_an_error_is_retried(app: Rota, store_url: str) -> None:
     @app.task(retry="0s")
     def pay() -> None:
         with transaction(store_url) as own:
@@ -88,7 +88,7 @@ def test_a_rollback_leaves_the_job_to_its_retries(app: Rota, store_url: str) -> 
     assert [attempt.outcome for attempt in job.attempts()] == ["again"]
 
 
-def test_a_task_function_that_rolls_back_and_returns_has_succeeded_as_any_other(app: Rota, store_url: str) -> None:
+def test_a_task_function_that_rolls_back_and_returns_succeeds_normally(app: Rota, store_url: str) -> None:
     @app.task(keep_result=True)
     def pay() -> str:
         own = connect(store_url)
@@ -121,7 +121,7 @@ def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_
 
 
 @pytest.mark.parametrize(
-    ("error", "told"),
+    ("error", "expected"),
     [
         (ValueError("late"), "pay failed after it had completed job {id} in a committed transaction"),
         (Retry(after=60), "pay failed after it had completed job {id} in a committed transaction"),
@@ -130,7 +130,7 @@ def test_a_task_function_may_try_again_itself_after_a_rollback(app: Rota, store_
     ids=["error", "retry", "snooze"],
 )
 def test_an_exception_after_the_commit_is_logged_and_the_job_stays_succeeded(
-    app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, error: Exception, told: str
+    app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, error: Exception, expected: str
 ) -> None:
     @app.task(name="pay", retry="0s")
     def pay() -> None:
@@ -145,7 +145,7 @@ def test_an_exception_after_the_commit_is_logged_and_the_job_stays_succeeded(
     assert job.refresh().status is State.SUCCEEDED
     assert (effects(store_url), job.attempts()) == ([job.id], [])
     [line] = warnings_in(caplog)
-    assert line.startswith(told.format(id=job.id))
+    assert line.startswith(expected.format(id=job.id))
 
 
 def test_a_second_finish_is_refused_and_its_effects_are_rolled_back(app: Rota, store_url: str) -> None:
@@ -224,7 +224,7 @@ def test_a_cancel_after_the_commit_comes_too_late_and_the_task_function_goes_on(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture
 ) -> None:
     committed, go = threading.Event(), threading.Event()
-    beats: list[bool] = []
+    stop_flags: list[bool] = []
 
     @app.task(name="pay")
     def pay() -> None:
@@ -233,7 +233,7 @@ def test_a_cancel_after_the_commit_comes_too_late_and_the_task_function_goes_on(
         committed.set()
         current_job().progress(1, 2)
         go.wait(PATIENCE)
-        beats.append(current_job().should_stop)
+        stop_flags.append(current_job().should_stop)
 
     with working(app, lease=30) as worker:
         job = pay.enqueue()
@@ -243,11 +243,11 @@ def test_a_cancel_after_the_commit_comes_too_late_and_the_task_function_goes_on(
         # Two beats have heard that the store has no such running job.
         eventually(lambda: app.workers()[0].lease_until > before + SECOND)
         go.set()
-        eventually(lambda: beats)
-    assert (beats, job.refresh().status, warnings_in(caplog)) == ([False], State.SUCCEEDED, [])
+        eventually(lambda: stop_flags)
+    assert (stop_flags, job.refresh().status, warnings_in(caplog)) == ([False], State.SUCCEEDED, [])
 
 
-def test_permits_of_limits_and_keys_are_given_back(app: Rota, store_url: str) -> None:
+def test_finishing_in_a_transaction_frees_permits_and_unique_keys(app: Rota, store_url: str) -> None:
     @app.task(concurrency=1)
     def pay() -> None:
         with transaction(store_url) as own:
@@ -262,7 +262,7 @@ def test_permits_of_limits_and_keys_are_given_back(app: Rota, store_url: str) ->
         eventually(lambda: [partition.running for partition in app.limits()] in ([], [0]))
 
 
-def test_a_success_that_is_not_kept_goes_with_the_next_purge(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_success_that_is_not_kept_is_deleted_by_the_next_purge(store_url: str, caplog: pytest.LogCaptureFixture) -> None:
     caplog.set_level(logging.INFO)
     with Rota(store_url, keep_succeeded=0) as app:
 
@@ -274,14 +274,14 @@ def test_a_success_that_is_not_kept_goes_with_the_next_purge(store_url: str, cap
 
         with working(app):
             job = pay.enqueue()
-            eventually(lambda: said(caplog, "ran pay") == 1)
+            eventually(lambda: times_logged(caplog, "ran pay") == 1)
         assert job.refresh().status is State.SUCCEEDED
         app.purge()
         assert app.store.get([job.id]) == []
     assert (effects(store_url), warnings_in(caplog)) == ([job.id], [])
 
 
-def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
+def test_a_job_that_times_out_after_its_commit_stays_succeeded(
     app: Rota, store_url: str, caplog: pytest.LogCaptureFixture, start_timeout: StartTimeout
 ) -> None:
     go = threading.Event()
@@ -301,7 +301,7 @@ def test_a_plain_task_function_whose_time_is_up_after_the_commit_has_succeeded(
     assert (job.refresh().status, effects(store_url)) == (State.SUCCEEDED, [job.id])
 
 
-def test_a_task_function_that_was_given_up_cannot_finish_its_job(
+def test_a_task_function_that_has_timed_out_cannot_finish_its_job(
     app: Rota, store_url: str, start_timeout: StartTimeout
 ) -> None:
     over = threading.Event()
@@ -357,9 +357,7 @@ def test_a_result_that_the_task_does_not_keep_is_refused(app: Rota, store_url: s
 @pytest.mark.parametrize("task", ["pay", "pay_and_fail", "pay_and_leave", "pay_and_hang"])
 @pytest.mark.slow(unless="fail")
 @pytest.mark.full(unless="sqlite|pay$")
-def test_a_task_function_in_a_process_of_its_own_finishes_its_job(
-    store_url: str, task: str, start_timeout: StartTimeout
-) -> None:
+def test_an_isolated_task_function_can_finish_its_job(store_url: str, task: str, start_timeout: StartTimeout) -> None:
     completion_tasks.app.url = store_url
     with completion_tasks.app as app, working(app, concurrency=1):
         job: Job[int] = app.named(task).enqueue(store_url)

@@ -1,4 +1,4 @@
-"""A worker whose store refuses outcomes is a problem, for as long as that lasts."""
+"""A worker whose outcomes the store refuses is reported as a problem for as long as that lasts."""
 
 import sqlite3
 from contextlib import closing
@@ -26,7 +26,7 @@ def reported(app):
     return [problem.text for problem in app.check() if problem.name in ("outcomes", "fallen")]
 
 
-def test_the_problem_is_reported_until_an_outcome_is_stored(refusing, monkeypatch):
+def test_refused_outcomes_are_a_problem_until_an_outcome_is_stored(refusing, monkeypatch):
     monkeypatch.setattr("rota.worker.outcome_watch.REPORT_AFTER", 0.0)
     monkeypatch.setattr("rota.worker.dispatch.dispatcher.FATAL_TRIES", 1000)
     app, job, database = refusing
@@ -39,7 +39,7 @@ def test_the_problem_is_reported_until_an_outcome_is_stored(refusing, monkeypatc
         eventually(lambda: not reported(app))
 
 
-def test_the_problem_outlasts_a_worker_that_exits_because_of_it(refusing, monkeypatch):
+def test_refused_outcomes_stay_a_problem_after_they_make_the_worker_exit(refusing, monkeypatch):
     monkeypatch.setattr("rota.worker.dispatch.dispatcher.FATAL_TRIES", 2)
     app, _, _ = refusing
     worker = Worker(app)

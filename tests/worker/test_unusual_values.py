@@ -1,4 +1,4 @@
-"""Whatever a job brings or a body throws, that job alone is concerned, and its failure can be read."""
+"""An unusual payload, result or exception affects only its own job, whose failure stays readable."""
 
 from __future__ import annotations
 
@@ -53,13 +53,13 @@ def chained() -> None:
 
 
 def raising(error: BaseException):
-    def body() -> None:
+    def function() -> None:
         raise error
 
-    return body
+    return function
 
 
-BODIES = {
+FUNCTIONS = {
     "nul": noted_nul,
     "huge": raising(RuntimeError("x" * 20_000_000)),
     "deep": lambda: deep(900),
@@ -72,12 +72,12 @@ BODIES = {
 }
 
 
-@pytest.mark.parametrize("body", BODIES)
+@pytest.mark.parametrize("function", FUNCTIONS)
 @pytest.mark.all_stores
 @pytest.mark.slow(unless="nul|huge|exits|surrogate")
 @pytest.mark.full(unless="sqlite|nul|huge|surrogate")
-def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(app: Rota, body: str) -> None:
-    bad = app.task(name="bad", max_attempts=1)(BODIES[body])
+def test_a_failure_of_any_kind_is_stored_and_affects_no_other_job(app: Rota, function: str) -> None:
+    bad = app.task(name="bad", max_attempts=1)(FUNCTIONS[function])
 
     @app.task
     def good() -> None: ...
@@ -103,7 +103,7 @@ def test_a_failure_of_any_kind_is_stored_and_its_neighbours_are_not_concerned(ap
 @pytest.mark.all_stores
 @pytest.mark.slow(unless="null|seven")
 @pytest.mark.full(unless="sqlite|x00|-$")
-def test_a_payload_that_cannot_be_read_fails_its_job_readably(app: Rota, payload: str) -> None:
+def test_an_unreadable_payload_fails_its_job_with_a_clear_reason(app: Rota, payload: str) -> None:
     @app.task
     def add(number: int) -> None: ...
 
@@ -147,7 +147,7 @@ def test_a_result_that_cannot_be_stored_does_not_run_the_work_again(store_url: s
 
 
 @pytest.mark.all_stores
-def test_a_result_that_is_no_number_is_refused_alike_on_every_store_and_the_work_stays_done(app: Rota) -> None:
+def test_a_nan_result_is_refused_on_every_store_without_repeating_the_work(app: Rota) -> None:
     times = []
 
     @app.task(keep_result=True)
@@ -172,7 +172,7 @@ def test_a_result_that_is_no_number_is_refused_alike_on_every_store_and_the_work
             take.enqueue(value)
 
 
-def test_nothing_is_kept_of_what_succeeded_where_that_is_wished(store_url: str) -> None:
+def test_no_succeeded_job_is_kept_with_a_retention_of_zero(store_url: str) -> None:
     with Rota(store_url, keep_succeeded=0) as app:
         left = threading.Semaphore(0)
 

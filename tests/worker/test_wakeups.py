@@ -1,4 +1,4 @@
-"""An idle worker starts what comes at once, by being rung; the poll is for when nothing rings."""
+"""A notification wakes an idle worker at once. The poll is the fallback for a missed notification."""
 
 from __future__ import annotations
 
@@ -60,34 +60,34 @@ def test_a_full_worker_on_sqlite_does_not_wake_for_each_commit(tmp_path, monkeyp
     assert steps_per_second < 100
 
 
-class Looked:
+class PollRecorder:
     """The store, with a note of each look for queued jobs."""
 
-    def __init__(self, store: Store, looks: list[str]) -> None:
+    def __init__(self, store: Store, polls: list[str]) -> None:
         self._store = store
-        self.looks = looks
+        self.polls = polls
 
-    def clone(self) -> Looked:
-        return Looked(self._store.clone(), self.looks)
+    def clone(self) -> PollRecorder:
+        return PollRecorder(self._store.clone(), self.polls)
 
     def queues(self) -> list[str]:
-        self.looks.append("queues")
+        self.polls.append("queues")
         return self._store.queues()
 
     def __getattr__(self, name: str) -> Any:
         return getattr(self._store, name)
 
 
-def test_an_idle_worker_looks_again_each_poll_for_as_long_as_it_sleeps(app: Rota) -> None:
-    looked = Looked(app.store, [])
-    app._lazy_store._store = looked  # type: ignore[assignment]
+def test_an_idle_worker_keeps_polling_at_its_interval(app: Rota) -> None:
+    recorder = PollRecorder(app.store, [])
+    app._lazy_store._store = recorder  # type: ignore[assignment]
     with working(app, poll=0.05):
         eventually(lambda: any(row.asleep for row in app.workers()))
-        looked.looks.clear()
-        eventually(lambda: len(looked.looks) >= 10)
+        recorder.polls.clear()
+        eventually(lambda: len(recorder.polls) >= 10)
 
 
-def test_the_first_job_ever_on_a_queue_nobody_knew_starts_promptly(app: Rota) -> None:
+def test_the_first_job_on_a_new_queue_starts_promptly(app: Rota) -> None:
     with working(app, **SELDOM):
         eventually(lambda: app.workers())
 
@@ -137,7 +137,7 @@ def test_a_job_due_sooner_than_all_others_starts_when_due(app: Rota) -> None:
         assert quick.using(delay=0.5).enqueue().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_retry_by_hand_wakes_the_worker(app: Rota) -> None:
+def test_a_manual_retry_wakes_the_worker(app: Rota) -> None:
     tried = []
 
     @app.task(max_attempts=1)
@@ -151,7 +151,7 @@ def test_a_retry_by_hand_wakes_the_worker(app: Rota) -> None:
         assert job.retry().wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_an_idle_worker_rests(app: Rota) -> None:
+def test_an_idle_worker_uses_little_cpu(app: Rota) -> None:
     """It neither turns in a circle nor writes: its threads use next to no time."""
     with working(app, **SELDOM):
         eventually(lambda: any(row.asleep for row in app.workers()))
@@ -178,7 +178,7 @@ def test_an_outcome_is_written_promptly_though_nothing_else_happens(app: Rota) -
 
 
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
-def test_a_job_that_comes_while_a_claim_is_under_way_is_claimed_next(app: Rota) -> None:
+def test_a_job_enqueued_during_a_claim_is_claimed_next(app: Rota) -> None:
     """The claim has looked before that job was there, and its answer comes after the ring."""
 
     @app.task

@@ -1,4 +1,4 @@
-"""A job that kills its workers is named, and no other."""
+"""The health check reports a job that crashes its workers, and blames no other job."""
 
 import pytest
 
@@ -11,7 +11,21 @@ pytestmark = pytest.mark.slow
 
 
 def start(app: Rota, worker: str) -> list[Claimed]:
-    app.store.join(WorkerRow(worker, worker, "host", 1, None, ["convert"], 8, 600 * SECOND, "0", records_starts=True), None)
+    app.store.join(
+        WorkerRow(
+            worker,
+            worker,
+            host="host",
+            pid=1,
+            queues=None,
+            tasks=["convert"],
+            concurrency=8,
+            lease=600 * SECOND,
+            version="0",
+            records_starts=True,
+        ),
+        None,
+    )
     claimed = app.store.claim(ClaimRequest(worker, ("default",), 8), None)
     app.store.record_starts(worker, [Start(job.id, job.claim) for job in claimed])
     return claimed
@@ -28,7 +42,7 @@ def named(app: Rota) -> list[str | None]:
     return [each.job for each in app.check(jobs=True) if each.name == "crashing" and "isolated=True" in each.text]
 
 
-def test_a_job_that_was_lost_alone_is_named_until_it_is_retried(app: Rota) -> None:
+def test_a_job_that_crashed_its_worker_while_running_alone_is_reported_until_it_is_retried(app: Rota) -> None:
     job = app.task(lambda: None, name="convert", max_attempts=3).enqueue()
     crash(app, 3)
     assert named(app) == [job.id]
@@ -37,7 +51,7 @@ def test_a_job_that_was_lost_alone_is_named_until_it_is_retried(app: Rota) -> No
     assert (named(app), "kills" in str(app.explain(job.id))) == ([], False)
 
 
-def test_jobs_that_were_lost_together_are_not_named(app: Rota) -> None:
+def test_jobs_that_were_lost_in_the_same_crash_are_not_blamed(app: Rota) -> None:
     jobs = app.task(lambda: None, name="convert", max_attempts=3).enqueue_many([(), ()])
     crash(app, 3)
     assert (named(app), "kills" in str(app.explain(jobs[0].id))) == ([], False)

@@ -61,7 +61,9 @@ def explained(app: Rota, job: Job[Any]) -> str:
 @pytest.mark.parametrize(
     ("usual", "options", "after"), [(1, {}, 300), (600, {}, 3_000), (None, {}, 3_600), (1, {"timeout": 7_200}, 7_260)]
 )
-def test_how_long_a_job_may_run(clocked: Rota, clock: Clock, usual: int | None, options: dict[str, int], after: int) -> None:
+def test_a_job_is_long_running_once_it_exceeds_its_usual_duration_or_timeout_by_a_margin(
+    clocked: Rota, clock: Clock, usual: int | None, options: dict[str, int], after: int
+) -> None:
     job = declare(clocked, "fetch", **options).enqueue()
     if usual:
         succeeded(clocked, "fetch", usual)
@@ -164,7 +166,7 @@ def test_a_queues_page_lists_its_backlog_by_task(clocked: Rota, clock: Clock) ->
     assert ("mail 5 0 0 0 30 s export 2 2 1 0 30 s" in page, "elsewhere" in page) == (True, False)
 
 
-def test_a_job_within_its_timeout_is_no_outage_for_those_that_wait(clocked: Rota, clock: Clock) -> None:
+def test_a_queue_behind_a_job_within_its_timeout_is_not_stuck(clocked: Rota, clock: Clock) -> None:
     transcode = declare(clocked, "transcode", timeout="1h")
     transcode.enqueue_many([(), ()])
     claimed(clocked, WEEK)
@@ -180,7 +182,7 @@ def test_a_job_within_its_timeout_is_no_outage_for_those_that_wait(clocked: Rota
     }
 
 
-def test_a_job_that_keeps_logging_is_at_work(clocked: Rota, clock: Clock) -> None:
+def test_a_job_that_keeps_logging_is_not_long_running(clocked: Rota, clock: Clock) -> None:
     declare(clocked, "export").enqueue_many([(), ()])
     worker, claim = claimed(clocked, WEEK)
     clock.forward(7_200)
@@ -192,7 +194,7 @@ def test_a_job_that_keeps_logging_is_at_work(clocked: Rota, clock: Clock) -> Non
     assert [name for name, _ in found(clocked)] == ["stuck-queue", "long-running"]
 
 
-def test_the_first_cancellation_of_the_running_attempt_counts(clocked: Rota, clock: Clock) -> None:
+def test_an_ignored_cancellation_is_timed_from_the_first_request_of_the_running_attempt(clocked: Rota, clock: Clock) -> None:
     job = declare(clocked, "fetch", timeout=900).enqueue()
 
     def cancel() -> None:
@@ -212,7 +214,7 @@ def test_the_first_cancellation_of_the_running_attempt_counts(clocked: Rota, clo
     assert found(clocked) == [("ignored-cancel", job.id)]
 
 
-def test_the_last_line_of_a_log_shows_that_its_job_is_at_work(clocked: Rota, clock: Clock) -> None:
+def test_the_last_line_of_a_log_counts_as_progress_of_its_job(clocked: Rota, clock: Clock) -> None:
     _, silent = declare(clocked, "export").enqueue_many([(), ()])
     worker, claim = claimed(clocked, WEEK)
     claimed(clocked, WEEK)
@@ -223,7 +225,7 @@ def test_the_last_line_of_a_log_shows_that_its_job_is_at_work(clocked: Rota, clo
     assert [(each.name, each.job, each.jobs) for each in problems(clocked)] == [("long-running", silent.id, 1)]
 
 
-def test_each_stuck_queue_is_reported_and_one_that_moves_excuses_no_other(clocked: Rota, clock: Clock) -> None:
+def test_each_stuck_queue_is_reported_although_another_queue_makes_progress(clocked: Rota, clock: Clock) -> None:
     oldest = {queue: declare(clocked, queue, queue=queue).enqueue_many([(), ()])[0].id for queue in "abc"}
     joined(clocked, WEEK)
     clock.forward(600)

@@ -26,7 +26,7 @@ def found(app: Rota) -> list[tuple[str, str | None]]:
     return [(each.name, each.task or each.queue) for each in app.check(jobs=True) if each.trouble in JOB_PROBLEMS]
 
 
-def test_a_failing_task_is_reported_on_request_until_it_is_put_right(clocked: Rota, clock: Clock) -> None:
+def test_a_failing_task_is_reported_on_request_until_it_succeeds_again(clocked: Rota, clock: Clock) -> None:
     broken = [True]
     job = clocked.task(name="charge", retry="1d")(lambda: 1 / (not broken)).enqueue()
     clocked.drain()

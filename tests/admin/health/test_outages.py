@@ -1,4 +1,4 @@
-"""How failures count that only the history has."""
+"""How the health check counts failures that are recorded only in the history."""
 
 import pytest
 from msgspec.structs import replace
@@ -18,7 +18,10 @@ def health(activity, failed=(), **fields):
 
 @pytest.mark.parametrize(("listed", "outage"), [(MAX_FAILURES, True), (MAX_FAILURES - 1, False)])
 def test_a_busy_task_has_more_failures_than_its_streak_lists(listed, outage):
-    failed = [FailedJob(str(number), "pay", "default", NOW - SECOND, "OSError", "") for number in range(listed)]
+    failed = [
+        FailedJob(str(number), "pay", "default", failed_at=NOW - SECOND, error_type="OSError", error="")
+        for number in range(listed)
+    ]
     streak = Streak("pay", "default", 0, NOW, NOW)
     assert is_outage(health(Activity(succeeded=600, failed=400), failed, streak=streak), Usual()) is outage
 
@@ -30,15 +33,20 @@ def test_retries_without_any_success_are_a_warning_unless_the_jobs_poll(polls, w
 
 
 @pytest.mark.parametrize("retried", [0, 20])
-def test_retried_attempts_are_not_put_down_to_the_error_of_a_failed_job(retried):
-    failed = [FailedJob("1", "pay", "default", NOW - SECOND, "OSError", "HTTP 410")]
+def test_retried_attempts_are_not_attributed_to_the_error_of_a_failed_job(retried):
+    failed = [FailedJob("1", "pay", "default", failed_at=NOW - SECOND, error_type="OSError", error="HTTP 410")]
     problem = failing_task(health(Activity(succeeded=5, failed=1, retried=retried), failed), Usual(), NOW)
     assert problem.text.endswith("For example: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410")
 
 
-def test_the_retry_of_an_outage_takes_no_job_that_was_abandoned_before_it():
-    abandoned = FailedJob("old", "pay", "default", NOW - 1_800 * SECOND, "rota.signals.Abandon", "stolen")
-    failed = [FailedJob(str(number), "pay", "default", NOW - SECOND, "OSError", "") for number in range(MAX_FAILURES)]
+def test_the_retry_of_an_outage_excludes_jobs_that_were_abandoned_before_it():
+    abandoned = FailedJob(
+        "old", "pay", "default", failed_at=NOW - 1_800 * SECOND, error_type="rota.signals.Abandon", error="stolen"
+    )
+    failed = [
+        FailedJob(str(number), "pay", "default", failed_at=NOW - SECOND, error_type="OSError", error="")
+        for number in range(MAX_FAILURES)
+    ]
     found = health(Activity(succeeded=600, failed=400), [*failed, abandoned], streak=Streak("pay", "default", 0, NOW, NOW))
     assert abandoned.failed_at <= failing_task(found, Usual(), NOW).failed_since <= NOW - SECOND
 

@@ -66,9 +66,16 @@ def test_an_unknown_task_is_critical_once_a_job_is_due_within_an_hour(app: Rota,
     ],
 )
 def test_a_declared_schedule_is_critical_after_two_minutes(late: int, declared: list[str], expected: list[str]) -> None:
-    row = ScheduleRow("report", "nightly", "0 0 * * *", "UTC", "w", 0, 0, WEEK * SECOND)
+    row = ScheduleRow("report", "nightly", "0 0 * * *", "UTC", worker="w", settled_at=0, next_at=0, keep_until=WEEK * SECOND)
     found = problems(
-        [], [], {}, [], WaitLimits(), late * SECOND, schedules=[row], declared=[("report", name) for name in declared]
+        counts=[],
+        workers=[],
+        running={},
+        warnings=[],
+        max_wait=WaitLimits(),
+        now=late * SECOND,
+        schedules=[row],
+        declared=[("report", name) for name in declared],
     )
     assert [each.severity for each in found] == expected
 
@@ -97,7 +104,18 @@ def test_a_crashing_job_is_critical_until_it_has_finished(app: Rota, clock: Cloc
     seen = []
     for number in range(30):
         worker = f"w{number}"
-        row = WorkerRow(worker, worker, "host", 1, None, ["convert"], 1, 60 * SECOND, "0", records_starts=True)
+        row = WorkerRow(
+            worker,
+            worker,
+            host="host",
+            pid=1,
+            queues=None,
+            tasks=["convert"],
+            concurrency=1,
+            lease=60 * SECOND,
+            version="0",
+            records_starts=True,
+        )
         app.store.join(row, app.now())
         [claim] = app.store.claim(ClaimRequest(worker, ("default",), 1), app.now())
         app.store.record_starts(worker, [Start(claim.id, claim.claim)])
@@ -166,16 +184,34 @@ def test_expiries_are_reported_from_one_job_in_twenty(succeeded: int, expected: 
     assert [each.severity for each in expiring_tasks([period], [])] == expected
 
 
-def test_a_full_list_of_successes_shortens_the_period(app: Rota) -> None:
+def test_a_truncated_list_of_successes_shortens_the_examined_period(app: Rota) -> None:
     job = app.task(name="send_code")(lambda: None).enqueue()
     app.drain()
-    assert [retained_period(0, [job.refresh().row], [], limit).since for limit in (1, 2)] == [app.now(), 0]
+    assert [retained_period(since=0, succeeded=[job.refresh().row], cancelled=[], limit=limit).since for limit in (1, 2)] == [
+        app.now(),
+        0,
+    ]
 
 
 @pytest.mark.parametrize(("seconds", "expected"), [(599, ["warning"]), (600, [])])
 def test_a_restarted_embedded_worker_is_a_warning_for_ten_minutes(seconds: int, expected: list[str]) -> None:
-    row = WorkerRow("w", "w", "host", 1, None, [], 1, WEEK * SECOND, "0", lease_until=WEEK * SECOND, trouble="OSError")
-    assert [each.severity for each in problems([], [row], {}, [], WaitLimits(), seconds * SECOND)] == expected
+    row = WorkerRow(
+        "w",
+        "w",
+        host="host",
+        pid=1,
+        queues=None,
+        tasks=[],
+        concurrency=1,
+        lease=WEEK * SECOND,
+        version="0",
+        lease_until=WEEK * SECOND,
+        trouble="OSError",
+    )
+    assert [
+        each.severity
+        for each in problems(counts=[], workers=[row], running={}, warnings=[], max_wait=WaitLimits(), now=seconds * SECOND)
+    ] == expected
 
 
 def test_only_the_queue_without_a_worker_is_unserved(app: Rota) -> None:
@@ -201,9 +237,14 @@ def test_without_history_only_the_time_that_the_retained_successes_cover_counts(
 
 @pytest.mark.parametrize(("jobs", "expected"), [(10, False), (11, True)])
 def test_a_task_whose_attempts_often_fail_needs_more_failures_in_a_row(jobs: int, expected: bool) -> None:
-    retrying = [FailedJob(str(number), "poll", "default", 1, "OSError", "") for number in range(jobs)]
+    retrying = [
+        FailedJob(str(number), "poll", "default", failed_at=1, error_type="OSError", error="") for number in range(jobs)
+    ]
     usual = usual_rates(Activity(succeeded=60, retried=40 + jobs), [Activity(retried=jobs)])
-    assert is_outage(TaskHealth("poll", [], retrying, 0, [Period(2, {})] * 3), usual) is expected
+    assert (
+        is_outage(TaskHealth("poll", failed=[], retrying=retrying, last_success=0, periods=[Period(2, {})] * 3), usual)
+        is expected
+    )
 
 
 def test_a_warning_counts_the_failures_of_the_last_hour_and_ends_when_nearly_all_succeed(app: Rota, clock: Clock) -> None:

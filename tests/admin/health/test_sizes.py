@@ -1,4 +1,4 @@
-"""What the health check reports beyond its bounds on what it reads."""
+"""What the health check reports when a store exceeds its read limits."""
 
 from admin.health.test_crashes import crash, start
 from admin.health.test_hangs import WEEK, declare, found
@@ -105,7 +105,7 @@ def test_a_task_whose_usual_failure_rate_is_not_read_is_judged_as_one_that_never
     tasks = [
         TaskHealth(
             task,
-            [FailedJob(f"{task}{n}", task, "default", now, "OSError", "") for n in range(10)],
+            [FailedJob(f"{task}{n}", task, "default", failed_at=now, error_type="OSError", error="") for n in range(10)],
             (),
             now,
             [Period(now - span, {task: recent}) for span in SPANS],
@@ -180,7 +180,7 @@ def test_a_halted_sequence_is_reported_with_the_start_of_a_long_error(memory):
     assert len(problem.text.partition("failed (")[2].partition("): fix and retry")[0]) == 200
 
 
-def test_a_crash_is_forgotten_behind_more_releases_than_are_read(memory, monkeypatch):
+def test_a_crash_is_forgotten_after_more_releases_than_the_check_reads(memory, monkeypatch):
     monkeypatch.setattr("rota.admin.crashes._MAX_ATTEMPTS", 2)
     job = memory.task(lambda: None, name="convert", max_attempts=9).enqueue()
     crash(memory, 3)

@@ -75,7 +75,7 @@ def test_a_recent_claim_or_outcome_is_progress(store: Store) -> None:
 def test_paused_and_just_resumed_queues_are_no_stall(store: Store) -> None:
     worker(store)
     queued(store, task="mail")
-    store.pause("default", None, None, now=NOW)
+    store.pause("default", until=None, span=None, now=NOW)
     assert stalls(store) == []
     resume(store, "default", LATER)
     assert (len(stalls(store, LATER + SECOND)), len(stalls(store, LATER + 61 * SECOND))) == (0, 1)
@@ -118,7 +118,7 @@ def test_an_explanation_names_a_stalled_worker_instead_of_blaming_full_slots(sto
     assert explanation(store, None, waiting, LATER).sentences[1:] == [no_slot, stalled]
     store.retire(busy)
     assert explanation(store, None, waiting, LATER).sentences[1:] == [stalled]
-    store.pause("default", None, None, now=NOW)
+    store.pause("default", until=None, span=None, now=NOW)
     assert stalled not in explanation(store, None, waiting, LATER).sentences
 
 

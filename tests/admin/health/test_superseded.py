@@ -81,7 +81,7 @@ def test_a_task_that_may_poll_often_raises_no_alarm(site: Site) -> None:
 
 
 @pytest.mark.all_stores
-def test_snoozes_and_errors_that_a_successor_made_up_for_do_not_count(site: Site) -> None:
+def test_snoozes_and_errors_followed_by_a_successors_success_are_not_an_outage(site: Site) -> None:
     for _ in range(3):
         site.run("error", 2)
         site.run("success")
@@ -120,7 +120,7 @@ def test_the_outage_ends_once_a_successor_saves_a_step_and_sleeps(site: Site) ->
     assert not site.has_outage()
 
 
-def test_polls_that_fill_the_examined_jobs_are_an_outage(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_polling_is_an_outage_when_all_examined_jobs_are_polls(site: Site, monkeypatch: pytest.MonkeyPatch) -> None:
     site.run("retry", 8)
     assert not site.has_outage()
     monkeypatch.setattr(failures, "MAX_EXAMINED", 6)

@@ -1,4 +1,4 @@
-"""A job that a limit holds is kept, shown and changed like a queued one, and says why it does not run."""
+"""A held job is stored, shown and changed like a queued one, and `explain` reports why it does not run."""
 
 from __future__ import annotations
 
@@ -75,7 +75,7 @@ def test_a_held_job_reports_why_it_does_not_run(clocked: Rota, clock: Clock, hel
     assert "has capacity now" in str(held.explain())
 
 
-def test_a_held_job_names_those_that_fill_its_partition(clocked: Rota) -> None:
+def test_explain_names_the_jobs_that_hold_the_permits_of_a_held_jobs_partition(clocked: Rota) -> None:
     @clocked.task(name="build", concurrency=Limit(1, key=lambda tenant: tenant))
     def build(tenant: str) -> None: ...
 
@@ -89,7 +89,7 @@ def test_a_held_job_names_those_that_fill_its_partition(clocked: Rota) -> None:
     assert f'is full for key "b": 1 of 1 running, {jobs[1].id}.' in str(found)
 
 
-def test_a_queued_job_reports_that_its_limit_is_full_before_a_claim_meets_it(clocked: Rota) -> None:
+def test_explain_reports_a_full_limit_before_a_claim_holds_the_queued_job(clocked: Rota) -> None:
     clocked.task(name="build", concurrency=[Limit(5, key=lambda tenant: tenant), 1])(lambda tenant: None)
     first, job = clocked.send("build", "a"), clocked.send("build", "b")
     assert job.explain().room is None
@@ -100,7 +100,7 @@ def test_a_queued_job_reports_that_its_limit_is_full_before_a_claim_meets_it(clo
     assert f"Limit 'concurrency of build' is full: 1 of 1 running, {first.id}." in found.sentences
 
 
-def test_without_the_code_those_are_named_that_fill_a_limit_of_the_task_itself(clocked: Rota, clock: Clock) -> None:
+def test_explain_names_the_permit_holders_of_a_tasks_own_limit_without_the_code(clocked: Rota, clock: Clock) -> None:
     clocked.task(name="build", concurrency=1)(lambda: None)
     jobs = [clocked.send("build") for _ in range(2)]
     admitted(clocked)

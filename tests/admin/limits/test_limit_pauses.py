@@ -20,7 +20,7 @@ def problems(app: Rota, **options: Any) -> dict[str, str]:
     return {each.name: each.text for each in app.check(ignore="unserved-queue", **options)}
 
 
-def test_a_paused_number_is_listed_once_and_holds_its_string_too(clocked: Rota) -> None:
+def test_a_paused_numeric_key_is_listed_once_and_also_pauses_its_string_form(clocked: Rota) -> None:
     call = keyed(clocked)
     clocked.pause_limit("api", key=7, by="Ada")
     [row] = clocked.limits()

@@ -17,7 +17,7 @@ from support.patience import PATIENCE
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
-def test_a_size_that_is_set_counts_at_once_and_until_it_is_cleared(clocked: Rota, clock: Clock) -> None:
+def test_an_override_applies_immediately_and_until_it_is_cleared(clocked: Rota, clock: Clock) -> None:
     clocked.task(name="call", rate="1/h")(lambda: None)
     for _ in range(4):
         clocked.send("call")
@@ -25,17 +25,23 @@ def test_a_size_that_is_set_counts_at_once_and_until_it_is_cleared(clocked: Rota
     clocked.set_limit("rate of call", "1/s")
     clock.forward(1)
     assert len(clocked.drain()) == 1
-    [room] = clocked.limits()
-    assert (room.size, room.declared, room.set, room.held, room.tasks) == ("1/s", "1/h", "1/s", 2, ["call"])
+    [partition] = clocked.limits()
+    assert (partition.size, partition.declared, partition.set, partition.held, partition.tasks) == (
+        "1/s",
+        "1/h",
+        "1/s",
+        2,
+        ["call"],
+    )
     clocked.set_limit("rate of call", None)
     clock.forward(1)
     assert clocked.drain() == []
-    [room] = clocked.limits()
-    assert (room.size, room.set, room.full) == ("1/h", None, True)
+    [partition] = clocked.limits()
+    assert (partition.size, partition.set, partition.full) == ("1/h", None, True)
 
 
 @pytest.mark.parametrize("size", [3, "3"])
-def test_how_many_at_once_is_set_as_a_number_or_as_text(clocked: Rota, size: int | str) -> None:
+def test_a_concurrency_limit_is_set_as_a_number_or_as_text(clocked: Rota, size: int | str) -> None:
     clocked.task(name="build", concurrency=1)(lambda: None)
     for _ in range(4):
         clocked.send("build")
@@ -46,7 +52,7 @@ def test_how_many_at_once_is_set_as_a_number_or_as_text(clocked: Rota, size: int
 
 @pytest.mark.parametrize("store_url", ["memory"], indirect=True)
 @pytest.mark.parametrize(
-    ("name", "size", "said"),
+    ("name", "size", "message"),
     [
         ("rate of call", 5, r"size 5: limit 'rate of call' is a rate \(10/m in the code of task call\)"),
         ("rate of call", "often", r"size 'often' is not a valid rate"),
@@ -56,9 +62,9 @@ def test_how_many_at_once_is_set_as_a_number_or_as_text(clocked: Rota, size: int
         ("", "5/m", r"limit='': a limit must be a string"),
     ],
 )
-def test_set_limit_refuses_an_unknown_limit_or_an_invalid_size(app: Rota, name: str, size: Any, said: str) -> None:
+def test_set_limit_refuses_an_unknown_limit_or_an_invalid_size(app: Rota, name: str, size: Any, message: str) -> None:
     app.task(name="call", rate="10/m")(lambda: None)
-    with pytest.raises(ConfigError, match=said):
+    with pytest.raises(ConfigError, match=message):
         app.set_limit(name, size)
     assert app.store.overrides() == {}
 
@@ -72,11 +78,11 @@ def test_without_the_code_the_store_shows_the_kind_of_a_limit(app: Rota, option:
     with app.beside():
         task.enqueue().wait(PATIENCE)
         with pytest.raises(ConfigError, match="pass a size of that kind"):
-            set_size(app.store, None, name, wrong, None)
-        assert set_size(app.store, None, name, right, None)[1] is None
-        assert [each.size for each in list_limits(app.store, None, None)] == [right]
+            set_size(app.store, None, name, wrong, now=None)
+        assert set_size(app.store, None, name, right, now=None)[1] is None
+        assert [each.size for each in list_limits(app.store, registry=None, now=None)] == [right]
         app.store.set_limit(name, read_size(wrong))
-        assert [(each.set, each.size) for each in list_limits(app.store, None, None)] == [(wrong, None)]
+        assert [(each.set, each.size) for each in list_limits(app.store, registry=None, now=None)] == [(wrong, None)]
 
 
 def test_a_job_that_started_under_a_concurrency_limit_does_not_make_it_a_rate(app: Rota) -> None:
@@ -89,14 +95,21 @@ def test_without_the_code_a_key_of_a_limit_without_keys_is_refused(app: Rota) ->
     app.task(name="call", rate="1/h")(lambda: None).enqueue()
     app.drain()
     with pytest.raises(ConfigError, match="have no keys"):
-        set_size(app.store, None, "rate of call", "5/m", None, '"acme"')
+        set_size(app.store, None, "rate of call", "5/m", now=None, key='"acme"')
 
 
 def test_an_override_that_cannot_be_checked_is_not_reported_as_in_force(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     app.set_limit("partner", "5/m")
     assert "workers ignore the size 5/m unless their code has a rate named 'partner'" in caplog.text
-    [room] = app.limits()
-    assert (room.name, room.set, room.size, room.declared, room.tasks, room.full) == ("partner", "5/m", None, None, [], False)
+    [partition] = app.limits()
+    assert (partition.name, partition.set, partition.size, partition.declared, partition.tasks, partition.full) == (
+        "partner",
+        "5/m",
+        None,
+        None,
+        [],
+        False,
+    )
     app.set_limit("partner", None)
     assert app.limits() == []
 
@@ -109,18 +122,18 @@ def test_limits_are_listed_by_name_before_any_job_met_them(app: Rota) -> None:
     ]
 
 
-def test_coroutines_may_look_and_set_too(app: Rota) -> None:
+def test_limits_can_be_listed_and_set_from_a_coroutine(app: Rota) -> None:
     app.task(name="call", rate="10/m")(lambda: None)
 
     async def change() -> str | None:
         await app.aset_limit("rate of call", "5/m")
-        [room] = await app.alimits()
-        return room.size
+        [partition] = await app.alimits()
+        return partition.size
 
     assert asyncio.run(change()) == "5/m"
 
 
-def test_a_limit_that_the_code_dropped_holds_nobody(store_url: str, clock: Clock) -> None:
+def test_a_limit_that_was_removed_from_the_code_holds_no_jobs(store_url: str, clock: Clock) -> None:
     if store_url == "memory://":
         return  # nobody else can look there
     with Rota(store_url, clock=clock) as old:
@@ -136,7 +149,7 @@ def test_a_limit_that_the_code_dropped_holds_nobody(store_url: str, clock: Clock
         assert [new.get(job.id).status for job in jobs] == [State.SUCCEEDED] * 3
 
 
-def test_one_of_several_limits_that_the_code_dropped_holds_nobody(store_url: str, clock: Clock) -> None:
+def test_a_removed_limit_holds_no_jobs_while_other_limits_remain(store_url: str, clock: Clock) -> None:
     if store_url == "memory://":
         return  # nobody else can look there
     with Rota(store_url, clock=clock) as old:
@@ -148,7 +161,7 @@ def test_one_of_several_limits_that_the_code_dropped_holds_nobody(store_url: str
     with Rota(store_url, clock=clock) as new:
         new.task(name="call")(lambda: None)
         new.task(name="build", concurrency=1)(lambda: None)
-        clock.forward(60)  # a room that holds jobs is looked at this often
+        clock.forward(60)  # a partition with held jobs is checked this often
         assert len(new.drain()) == 2
 
 

@@ -1,4 +1,4 @@
-"""What tests of moves share: two files for jobs, and pages so small that there are many."""
+"""Fixtures for transfers: two SQLite files, and a page size small enough to need many pages."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A Redis whose keys somebody deleted, or whose memory had run out, is moved to the last job that is there."""
+"""A transfer from a Redis with deleted or evicted keys copies every remaining job."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def damaged(server: RedisServer) -> Iterator[tuple[str, list[str]]]:
         yield url, [job for job in jobs if job not in gone]
 
 
-def test_no_number_of_deleted_jobs_hides_those_behind_them(damaged: tuple[str, list[str]]) -> None:
+def test_deleted_jobs_do_not_hide_later_jobs_from_a_dump(damaged: tuple[str, list[str]]) -> None:
     source, there = damaged
     with opened(source) as store:
         first = store.dump(None, 4)
@@ -50,7 +50,7 @@ def test_no_number_of_deleted_jobs_hides_those_behind_them(damaged: tuple[str, l
 
 @pytest.mark.parametrize("kind", ["redis", "sqlite"])
 @pytest.mark.full(unless="sqlite")
-def test_a_move_brings_what_is_there_and_reports_what_is_not(
+def test_a_move_copies_the_remaining_jobs_and_reports_the_missing_ones(
     kind: str, damaged: tuple[str, list[str]], request: pytest.FixtureRequest, tmp_path: Path
 ) -> None:
     source, there = damaged
@@ -60,8 +60,8 @@ def test_a_move_brings_what_is_there_and_reports_what_is_not(
         first, second = (stack.enter_context(ready_url(kind, request, tmp_path / each)) for each in ("first", "second"))
         moved = move(source, first)
         assert (moved.total, ids(first)) == (9, there)
-        [told] = moved.differences
-        assert f"the source counts {MANY + 1} more: they were deleted there" in told
+        [difference] = moved.differences
+        assert f"the source counts {MANY + 1} more: they were deleted there" in difference
         reopen(source)
         with Rota(source) as app:
             app.purge()

@@ -1,4 +1,4 @@
-"""History goes along in a transfer."""
+"""A transfer copies the history."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A move that was interrupted, killed or raced ends with the same; or it is given up, and the source goes on."""
+"""An interrupted, killed or concurrent move gives the same result, and an aborted one reopens the source."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 @pytest.mark.full(unless="postgres-redis")
-def test_a_move_goes_on_from_wherever_it_was_interrupted(urls: tuple[str, str], small_pages: None) -> None:
+def test_a_move_resumes_from_any_point_of_interruption(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     fill(source, 12)
     before = contents(source)
@@ -66,7 +66,7 @@ move(source, target, die_in_the_next_page)
 
 @pytest.mark.timeout(300)
 @pytest.mark.full(unless="redis-sqlite")
-def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, str]) -> None:
+def test_a_move_that_is_killed_at_any_stage_resumes_with_the_same_result(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 5)
     some(source, 800)
@@ -81,7 +81,7 @@ def test_a_move_that_is_killed_at_any_time_ends_with_the_same(urls: tuple[str, s
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple[str, str]) -> None:
+def test_a_move_that_was_killed_before_unlocking_the_target_unlocks_it_on_resume(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     move(source, target)
@@ -95,21 +95,21 @@ def test_a_move_that_was_killed_before_it_opened_the_target_opens_it(urls: tuple
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_move_that_was_killed_before_it_locked_the_target_goes_on(urls: tuple[str, str]) -> None:
+def test_a_move_that_was_killed_before_locking_the_target_resumes(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     with opened(source) as store:
-        store.acquire_transfer_lock(TransferLock(new_id(), _place(source), _place(target), 1, leaving=True))
+        store.acquire_transfer_lock(TransferLock(new_id(), _store_name(source), _store_name(target), 1, leaving=True))
     assert move(source, target).loaded == 40
 
 
-def _place(url: str) -> str:
+def _store_name(url: str) -> str:
     with opened(url) as store:
         return Endpoint(store).location
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_move_that_is_done_is_not_done_again(urls: tuple[str, str]) -> None:
+def test_repeating_a_completed_move_copies_nothing(urls: tuple[str, str]) -> None:
     source, target = urls
     jobs = some(source)
     move(source, target)
@@ -123,7 +123,7 @@ def test_a_move_that_is_done_is_not_done_again(urls: tuple[str, str]) -> None:
 
 
 @pytest.mark.full(unless="postgres-redis")
-def test_two_that_move_at_once_move_each_job_once(urls: tuple[str, str], small_pages: None) -> None:
+def test_concurrent_moves_copy_each_job_once(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     fill(source, 5)
     before = contents(source)
@@ -143,7 +143,7 @@ def test_two_that_move_at_once_move_each_job_once(urls: tuple[str, str], small_p
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_move_is_given_up_and_begun_again_elsewhere(urls: tuple[str, str], tmp_path: Path) -> None:
+def test_an_aborted_move_can_be_restarted_with_another_target(urls: tuple[str, str], tmp_path: Path) -> None:
     source, target = urls
     some(source)
     assert interrupted(source, target, after=0)
@@ -158,7 +158,7 @@ def test_a_move_is_given_up_and_begun_again_elsewhere(urls: tuple[str, str], tmp
     assert new in ids(elsewhere)
 
 
-def test_a_store_that_was_not_moved_is_not_opened_again(files: tuple[str, str]) -> None:
+def test_reopening_a_store_that_was_not_moved_is_refused(files: tuple[str, str]) -> None:
     source, _ = files
     some(source)
     for ask in (left, reopen):

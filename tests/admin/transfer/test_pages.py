@@ -65,13 +65,13 @@ def move_and_compare(source: str, target: str) -> None:
         assert {each.set_burst for each in app.limits()} == {4}
 
 
-def test_every_page_arrives(files: tuple[str, str]) -> None:
+def test_every_page_is_copied(files: tuple[str, str]) -> None:
     move_and_compare(*files)
 
 
 @pytest.mark.all_stores
 @pytest.mark.slow
-def test_every_page_arrives_in_another_kind_of_store(urls: tuple[str, str]) -> None:
+def test_every_page_is_copied_to_another_kind_of_store(urls: tuple[str, str]) -> None:
     move_and_compare(*urls)
 
 

@@ -1,4 +1,4 @@
-"""Pauses of queues arrive in the target as they are, also where another run of the move, or somebody, is at them."""
+"""A move copies the pauses of queues, even if another run or an operator changes them concurrently."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ moving = import_module("rota.admin.transfer.transfer")
 def test_a_repeated_move_never_resumes_a_queue_that_an_earlier_run_paused(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """The target may be sealed in that moment, and have no pause then."""
+    """The target could be locked at that moment, and would then lack the pause."""
     source, target = urls
     some(source)
     with Rota(source) as app:
@@ -47,7 +47,7 @@ def test_a_repeated_move_never_resumes_a_queue_that_an_earlier_run_paused(
     assert seen == []
 
 
-def test_a_pause_of_the_targets_own_gives_way(urls: tuple[str, str]) -> None:
+def test_the_sources_pause_replaces_the_targets_pause_of_the_same_queue(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     for url, by in ((target, "Bo"), (source, "Ada")):
@@ -59,7 +59,7 @@ def test_a_pause_of_the_targets_own_gives_way(urls: tuple[str, str]) -> None:
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_target_that_is_resumed_while_the_move_begins_is_not_moved_to(
+def test_a_move_fails_if_a_queue_is_resumed_in_the_target_as_it_begins(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source, target = urls

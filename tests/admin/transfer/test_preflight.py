@@ -1,4 +1,4 @@
-"""What cannot be moved is refused before anything is written, in words that say what to do instead."""
+"""An impossible move is refused before anything is written, with an error that names the remedy."""
 
 from __future__ import annotations
 
@@ -21,42 +21,44 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
 def refused(source: str, target: str, words: str) -> str:
-    """What is said of a move that is refused; the source is as open as it was, and a look is refused likewise."""
+    """Return the error of a refused move. The source's lock must be unchanged, and a dry run must be refused too."""
     with opened(source) as store:
         before = store.transfer_lock()
     with pytest.raises((StoreError, ConfigError), match=words):
         look(source, target)
-    with pytest.raises((StoreError, ConfigError), match=words) as said:
+    with pytest.raises((StoreError, ConfigError), match=words) as raised:
         move(source, target)
     with opened(source) as store:
         assert store.transfer_lock() == before
-    return str(said.value)
+    return str(raised.value)
 
 
-def _alive(url: str) -> str:
-    worker = WorkerRow(new_id(), "mailer", "web-1", 4711, None, [], 1, 60_000_000, "1")
+def _join_worker(url: str) -> str:
+    worker = WorkerRow(
+        new_id(), "mailer", host="web-1", pid=4711, queues=None, tasks=[], concurrency=1, lease=60_000_000, version="1"
+    )
     with opened(url) as store:
         store.join(worker)
     return worker.id
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_workers_that_run_on_the_source_are_in_the_way(urls: tuple[str, str]) -> None:
+def test_a_move_is_refused_while_workers_run_on_the_source(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
-    worker = _alive(source)
-    said = refused(source, target, r"workers are running on .*: mailer \(process 4711 on web-1\)\. Stop them first")
-    assert "until its lease expires, in " in said
+    worker = _join_worker(source)
+    message = refused(source, target, r"workers are running on .*: mailer \(process 4711 on web-1\)\. Stop them first")
+    assert "until its lease expires, in " in message
     with opened(source) as store:
         store.leave(worker)
     assert move(source, target).differences == []
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_workers_that_run_on_the_target_are_in_the_way(urls: tuple[str, str]) -> None:
+def test_a_move_is_refused_while_workers_run_on_the_target(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
-    _alive(target)
+    _join_worker(target)
     assert "workers are running on" in refused(source, target, "mailer")
 
 
@@ -107,7 +109,7 @@ def test_an_empty_database_is_not_moved_to_itself_under_another_name(request: py
         some(source, 1)
 
 
-def test_a_source_that_is_not_there_is_not_made(files: tuple[str, str], tmp_path: Path) -> None:
+def test_a_missing_source_is_refused_and_not_created(files: tuple[str, str], tmp_path: Path) -> None:
     with pytest.raises(StoreError, match="there is no Rota store at sqlite:///"):
         move(*files)
     assert list(tmp_path.iterdir()) == []
@@ -163,7 +165,7 @@ def test_a_role_that_does_not_own_the_tables_may_not_lock_them(
             with pytest.raises(StoreError, match=r"may not lock the tables .*run `rota move` as the user who owns them"):
                 move(*((theirs, files[1]) if leaving else (files[0], theirs)))
             for each in (url, files[0]):
-                assert len(some(each, 1)) == 1  # neither is sealed
+                assert len(some(each, 1)) == 1  # neither is locked
         finally:
             owner.execute("drop owned by mover cascade")
             owner.execute("drop role mover")

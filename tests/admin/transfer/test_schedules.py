@@ -1,4 +1,4 @@
-"""Schedules go on in the target where they were in the source."""
+"""Schedules continue in the target from their last run in the source."""
 
 from __future__ import annotations
 

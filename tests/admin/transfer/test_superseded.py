@@ -1,4 +1,4 @@
-"""A move that stood still goes on where it was given up meanwhile, or ended by another run: it changes neither store then."""
+"""A stalled move changes neither store if it was aborted or completed by another run in the meantime."""
 
 from __future__ import annotations
 
@@ -21,15 +21,15 @@ moving = import_module("rota.admin.transfer.transfer")
 
 
 def once(at: Callable[[Stage], bool], then: Callable[[], object]) -> Callable[[Stage], None]:
-    """Does something the first time that a move has come so far, while that waits."""
+    """Return a progress callback that calls `then` at the first stage for which `at` is true."""
     done: list[Stage] = []
 
-    def hear(stage: Stage) -> None:
+    def on_stage(stage: Stage) -> None:
         if not done and at(stage):
             done.append(stage)
             then()
 
-    return hear
+    return on_stage
 
 
 def last_checked(stage: Stage) -> bool:
@@ -38,9 +38,7 @@ def last_checked(stage: Stage) -> bool:
 
 @pytest.mark.parametrize("at", [lambda stage: stage.jobs == 2 * FEW, last_checked], ids=["on the way", "all compared"])
 @pytest.mark.parametrize("urls", [("postgres", "redis")], indirect=True, ids="-".join)
-def test_a_store_that_was_opened_again_is_not_locked_once_more(
-    at: Callable[[Stage], bool], urls: tuple[str, str], small_pages: None
-) -> None:
+def test_a_reopened_source_is_not_locked_again(at: Callable[[Stage], bool], urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 4 * FEW)
     with pytest.raises(StoreError, match="this move was given up meanwhile"):
@@ -52,7 +50,7 @@ def test_a_store_that_was_opened_again_is_not_locked_once_more(
 
 
 @pytest.mark.parametrize("urls", [("postgres", "redis")], indirect=True, ids="-".join)
-def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
+def test_a_source_reopened_just_after_the_last_lock_check_is_not_locked_again(
     urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source, target = urls
@@ -74,7 +72,7 @@ def test_a_store_that_is_opened_again_at_the_last_time_is_not_locked(
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_target_unlocked_by_another_run_is_not_locked_again(urls: tuple[str, str], monkeypatch: pytest.MonkeyPatch) -> None:
     source, target = urls
     jobs = some(source)
     prepare = moving._prepare
@@ -98,10 +96,10 @@ def test_a_target_whose_jobs_may_run_is_not_locked_once_more(urls: tuple[str, st
 
 @pytest.mark.parametrize("ends", [False, True], ids=["half way", "ended"])
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_run_that_is_overtaken_as_it_begins_opens_neither_store(
+def test_a_run_that_is_superseded_as_it_begins_unlocks_neither_store(
     ends: bool, urls: tuple[str, str], small_pages: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """Another run has sealed the target by then, so what this one brings is refused; its seals are not its own any more."""
+    """Another run has locked the target by then, so this run's writes are refused and it no longer owns the locks."""
     source, target = urls
     some(source, 4 * FEW)
     prepare = moving._prepare
@@ -130,7 +128,7 @@ def test_a_run_that_is_overtaken_as_it_begins_opens_neither_store(
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_run_that_is_taken_over_from_does_not_end_the_move(urls: tuple[str, str], small_pages: None) -> None:
+def test_a_superseded_run_does_not_complete_the_move(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 4 * FEW)
 
@@ -148,7 +146,7 @@ def test_a_run_that_is_taken_over_from_does_not_end_the_move(urls: tuple[str, st
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_move_that_ended_since_it_was_looked_at_is_not_given_up(urls: tuple[str, str], small_pages: None) -> None:
+def test_reopen_is_refused_if_the_move_completed_after_its_lock_was_read(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source, 4 * FEW)
     seen: list[TransferLock] = []
@@ -159,7 +157,7 @@ def test_a_move_that_ended_since_it_was_looked_at_is_not_given_up(urls: tuple[st
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str, str]) -> None:
+def test_a_target_in_use_that_a_late_run_locked_is_unlocked_again(urls: tuple[str, str]) -> None:
     """It was killed before it could see that the move had ended."""
     source, target = urls
     jobs = some(source)
@@ -175,7 +173,7 @@ def test_a_target_in_use_that_a_late_run_locked_is_opened_again(urls: tuple[str,
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_run_that_took_over_and_was_overtaken_leaves_a_target_in_use_open(
+def test_a_run_that_took_over_and_was_then_superseded_leaves_the_target_unlocked(
     urls: tuple[str, str], small_pages: None, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     source, target = urls

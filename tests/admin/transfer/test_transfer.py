@@ -1,4 +1,4 @@
-"""All that one store has is moved to another, whole and once, and goes on there as it would have."""
+"""A move copies a store's whole contents exactly once, and its jobs continue in the target."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from support.transfers import contents, digest, fill, ids, opened, shop, some
 pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 
-def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small_pages: None) -> None:
+def test_everything_is_copied_and_the_source_is_unchanged(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     fill(source, 8)
     before = contents(source)
@@ -34,7 +34,7 @@ def test_everything_arrives_and_the_source_keeps_it(urls: tuple[str, str], small
         assert [worker.name for worker in store.workers()] == ["lost one"]
 
 
-def test_fairness_keys_and_a_used_quota_arrive(urls: tuple[str, str]) -> None:
+def test_fairness_keys_and_a_used_quota_are_copied(urls: tuple[str, str]) -> None:
     def declare(app: Rota) -> Task[..., None, None]:
         quota = Limit("1/d", burst=100, cost=lambda tenant: 70)
         return app.task(name="export", fair=lambda tenant: tenant, rate=quota)(lambda tenant: None)
@@ -52,29 +52,29 @@ def test_fairness_keys_and_a_used_quota_arrive(urls: tuple[str, str]) -> None:
 
 
 @pytest.mark.full(unless="sqlite-postgres|postgres-redis")
-def test_jobs_go_on_where_they_arrived(urls: tuple[str, str]) -> None:
+def test_moved_jobs_run_in_the_target(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 3)
     move(source, target)
-    heard: list[tuple[str, str, bool]] = []
+    failures: list[tuple[str, str, bool]] = []
     with shop(target) as app:
 
         @app.on_failure
         def note(job: Job[object], failure: FailedAttempt) -> None:
-            heard.append((job.task, failure.reason, failure.final))
+            failures.append((job.task, failure.reason, failure.final))
 
         app.resume("mail")
         ran = [str(event) for event in app.drain()]
         assert ran.count("ran shop.receipt") == 3
         assert ran.count("ran shop.export") == 1
-        assert "ran shop.call" not in ran  # its rate has room in an hour, wherever the last one started
+        assert "ran shop.call" not in ran  # its rate limit allows the next start in an hour, in either store
         [lost] = app.jobs(task="shop.export", status="failed")
         assert "worker lost: the lease of lost one" in str(lost.row.reason)
-        assert heard == [("shop.export", str(lost.row.reason), True)]
+        assert failures == [("shop.export", str(lost.row.reason), True)]
         assert app.store.workers() == []
 
 
-def test_pauses_and_keys_hold_where_they_arrived(urls: tuple[str, str]) -> None:
+def test_pauses_and_unique_keys_apply_in_the_target(urls: tuple[str, str]) -> None:
     source, target = urls
     fill(source, 3)
     move(source, target)
@@ -121,7 +121,7 @@ def test_jobs_are_moved_through_a_pooler(files: tuple[str, str], postgres_server
     assert contents(files[1]) == contents(files[0])
 
 
-def test_a_store_that_was_moved_to_can_be_moved_on(files: tuple[str, str], tmp_path: Path) -> None:
+def test_the_target_of_a_move_can_be_the_source_of_another(files: tuple[str, str], tmp_path: Path) -> None:
     source, target = files
     fill(source, 2)
     move(source, target)
@@ -129,7 +129,7 @@ def test_a_store_that_was_moved_to_can_be_moved_on(files: tuple[str, str], tmp_p
     assert move(target, third).digest == digest(source)
 
 
-# Tells how many jobs the first page had, and by how many megabytes the process grew after that.
+# Prints how many jobs the first page had, and by how many megabytes the process grew after that.
 MOVING = """
 import resource, sys
 from rota.admin.transfer import move

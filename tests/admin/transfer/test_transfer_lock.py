@@ -1,4 +1,4 @@
-"""While a store is moved, and afterwards, nobody changes it: whoever tries is told where its jobs go."""
+"""During and after a move, writes to the source are refused with an error that names the target."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ async def _aenqueue(url: str) -> None:
         await app.asend("shop.some", 1)
 
 
-def test_an_async_enqueue_reports_it_too(files: tuple[str, str]) -> None:
+def test_an_async_enqueue_to_the_old_store_reports_the_move(files: tuple[str, str]) -> None:
     source, target = files
     some(source)
     move(source, target)
@@ -65,7 +65,9 @@ def test_an_async_enqueue_reports_it_too(files: tuple[str, str]) -> None:
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
-def test_a_transactional_enqueue_reports_it_too(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_a_transactional_enqueue_to_the_old_store_reports_the_move(
+    kind: str, request: pytest.FixtureRequest, tmp_path: Path
+) -> None:
     with ready_database(kind, request, tmp_path) as source:
         some(source)
         move(source, f"sqlite:///{tmp_path / 'new.db'}")
@@ -77,7 +79,7 @@ def test_a_transactional_enqueue_reports_it_too(kind: str, request: pytest.Fixtu
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_worker_that_starts_on_the_old_store_ends_and_reports_why(urls: tuple[str, str]) -> None:
+def test_a_worker_that_starts_on_the_old_store_exits_and_reports_the_move(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     moved = move(source, target)
@@ -87,10 +89,10 @@ def test_a_worker_that_starts_on_the_old_store_ends_and_reports_why(urls: tuple[
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_a_worker_that_starts_while_jobs_are_moved_waits_for_the_end_of_that(
+def test_a_worker_that_starts_during_a_move_waits_until_it_completes(
     urls: tuple[str, str], small_pages: None, caplog: pytest.LogCaptureFixture
 ) -> None:
-    """On the new store it works then, and on the old one it ends and says where the jobs are."""
+    """The worker then runs on the new store. On the old one it exits and reports where the jobs are."""
     source, target = urls
     [first, *_] = some(source)
     with Rota(source) as old, Rota(target) as new, ExitStack() as stack:
@@ -112,21 +114,21 @@ def test_a_worker_that_starts_while_jobs_are_moved_waits_for_the_end_of_that(
     assert caplog.text.count("the worker exits") == 1
 
 
-def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, str], small_pages: None) -> None:
+def test_neither_store_accepts_jobs_during_a_move(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source)
-    told: list[str] = []
+    errors: list[str] = []
 
     def try_to_enqueue(stage: Stage) -> None:
         for url in urls:
             with Rota(url) as app, pytest.raises(StoreError) as refused:
                 app.send("shop.some", 1)
-            told.append(str(refused.value))
+            errors.append(str(refused.value))
 
     moved = move(source, target, try_to_enqueue)
     assert moved.differences == []
-    assert all("being moved" in each for each in told)
-    assert {"being moved into this store" in each for each in told} == {True, False}
+    assert all("being moved" in each for each in errors)
+    assert {"being moved into this store" in each for each in errors} == {True, False}
     assert len(ids(target)) == 40
 
 
@@ -134,14 +136,14 @@ def test_neither_store_takes_jobs_while_they_are_on_their_way(urls: tuple[str, s
 def test_check_reports_a_move_on_both_stores(urls: tuple[str, str], small_pages: None) -> None:
     source, target = urls
     some(source)
-    told: list[dict[str, list[Problem]]] = []
+    problems: list[dict[str, list[Problem]]] = []
 
     def look(url: str) -> list[Problem]:
         with Rota(url) as app:
             return [problem for problem in app.check(max_wait=0) if problem.trouble is not ProblemKind.STORE]
 
-    move(source, target, lambda stage: told.append({url: look(url) for url in urls}))
-    [leaving], [arriving] = told[0][source], told[0][target]
+    move(source, target, lambda stage: problems.append({url: look(url) for url in urls}))
+    [leaving], [arriving] = problems[0][source], problems[0][target]
     assert (leaving.trouble, leaving.jobs) == (ProblemKind.SEALED, 40)
     assert "are being moved to" in leaving.text
     assert "that is why no job runs here" in leaving.text
@@ -154,14 +156,14 @@ def test_check_reports_a_move_on_both_stores(urls: tuple[str, str], small_pages:
 
 
 @pytest.mark.parametrize("urls", [("redis", "sqlite")], indirect=True, ids="-".join)
-def test_why_a_job_does_not_run_is_that_it_is_moved_in_either_store(urls: tuple[str, str], small_pages: None) -> None:
-    """Whatever its state; what is not moved away any more is told as ever."""
+def test_explain_reports_a_move_in_both_stores(urls: tuple[str, str], small_pages: None) -> None:
+    """This applies to jobs in every state. Once the target is unlocked, its jobs get the usual explanations."""
     source, target = urls
     fill(source, 1)
     with opened(source) as store:
         examples = {row.state: row.id for row in store.find(Filter(), 1_000)}
     assert set(examples) == set(State)
-    told: list[dict[State, Explanation]] = []
+    explanations: list[dict[State, Explanation]] = []
 
     def look(url: str, states: Iterable[State] = examples) -> dict[State, Explanation]:
         with Rota(url) as app:
@@ -170,15 +172,15 @@ def test_why_a_job_does_not_run_is_that_it_is_moved_in_either_store(urls: tuple[
     def look_at_both(stage: Stage) -> None:
         with opened(target) as store:
             there = [state for state, id in examples.items() if store.get([id])]
-        told.extend((look(source), look(target, there)))
+        explanations.extend((look(source), look(target, there)))
 
     move(source, target, look_at_both)
-    assert set(told[-1]) == set(State)
-    told.append(look(source))
+    assert set(explanations[-1]) == set(State)
+    explanations.append(look(source))
     for words, found in (
-        ("are being moved to", told[0]),
-        ("are being moved into this store", told[-2]),
-        ("were moved to", told[-1]),
+        ("are being moved to", explanations[0]),
+        ("are being moved into this store", explanations[-2]),
+        ("were moved to", explanations[-1]),
     ):
         for state, each in found.items():
             why, *then = each.sentences
@@ -188,14 +190,14 @@ def test_why_a_job_does_not_run_is_that_it_is_moved_in_either_store(urls: tuple[
             assert ("that is why it does not run here" in why) is not state.final
             for advice in ("rota worker", "start one", "rota jobs retry", "rota queues resume", "any other worker"):
                 assert advice not in " ".join(then)
-    assert "Queue 'mail' has been paused by Ada" in " ".join(str(each) for each in told[-1].values())
+    assert "Queue 'mail' has been paused by Ada" in " ".join(str(each) for each in explanations[-1].values())
     opened_again = look(target)
     assert {each.seal for each in opened_again.values()} == {None}
     assert "No worker is alive" in str(opened_again[State.SCHEDULED])
     assert "rota jobs retry" in str(opened_again[State.FAILED])
 
 
-def test_every_job_that_was_taken_in_while_a_move_began_is_moved(urls: tuple[str, str]) -> None:
+def test_every_job_accepted_as_a_move_begins_is_moved(urls: tuple[str, str]) -> None:
     source, target = urls
     some(source)
     going = Event()
@@ -234,7 +236,7 @@ def test_a_worker_that_was_frozen_cannot_finish_its_job_in_the_old_store(urls: t
             store.leave(running.worker)
 
 
-def test_a_transaction_that_is_open_is_waited_for_or_named(
+def test_a_move_waits_for_an_open_transaction_and_names_it_on_timeout(
     request: pytest.FixtureRequest, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(transfer_lock, "_LOCK_TIMEOUT", 0.5)

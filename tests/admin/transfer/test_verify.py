@@ -1,4 +1,4 @@
-"""Both stores are held against each other in the end: the least difference is told, and keeps both sealed."""
+"""A move ends by comparing both stores: any difference is reported and keeps both locked."""
 
 from __future__ import annotations
 
@@ -19,7 +19,9 @@ from support.transfers import contents, digest, fill, opened, shop, some
 
 @pytest.mark.slow
 @pytest.mark.full
-def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]) -> None:
+def test_the_digest_is_unchanged_by_a_round_trip_through_all_stores(
+    request: pytest.FixtureRequest, tmp_path: Path, files: tuple[str, str]
+) -> None:
     source, last = files
     fill(source)
     with ready_url("postgres", request, tmp_path) as second, ready_url("redis", request, tmp_path) as third:
@@ -33,7 +35,7 @@ def test_a_digest_is_the_same_there_and_back(request: pytest.FixtureRequest, tmp
 def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
     source, _ = files
     some(source, 3)
-    told = {digest(source)}
+    digests = {digest(source)}
     for statement in (
         "update rota_jobs set priority = 1 where rowid = 1",
         "update rota_jobs set priority = 0, args = '{}' where rowid = 1",
@@ -44,24 +46,24 @@ def test_a_digest_reports_any_change(files: tuple[str, str]) -> None:
     ):
         with closing(sqlite3.connect(source.removeprefix("sqlite:///"))) as there, there:
             there.execute(statement)
-        told.add(digest(source))
-    assert len(told) == 7
+        digests.add(digest(source))
+    assert len(digests) == 7
 
 
-def _meddling(target: str, *statements: str) -> Callable[[Stage], None]:
-    """Has the target changed behind the lock once all has arrived."""
-    meddled: list[Stage] = []
+def _tampering(target: str, *statements: str) -> Callable[[Stage], None]:
+    """Return a progress callback that changes the locked target once all jobs are copied."""
+    tampered: list[Stage] = []
 
-    def meddle(stage: Stage) -> None:
-        if stage.jobs == stage.total and not meddled:
-            meddled.append(stage)
+    def tamper(stage: Stage) -> None:
+        if stage.jobs == stage.total and not tampered:
+            tampered.append(stage)
             with closing(sqlite3.connect(target.removeprefix("sqlite:///"))) as there, there:
                 there.execute("update rota_seal set lifted = true")
                 for statement in statements:
                     there.execute(statement)
                 there.execute("update rota_seal set lifted = false")
 
-    return meddle
+    return tamper
 
 
 TOO_MANY = """
@@ -100,7 +102,7 @@ def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: st
         app.store.put_schedules([(None, DUE)])
         app.set_limit("partners", 3)
         app.set_limit("partners", 5, key="acme")
-    moved: TransferResult = move(source, target, _meddling(target, statement))
+    moved: TransferResult = move(source, target, _tampering(target, statement))
     assert [each for each in moved.differences if re.search(words, each)], moved.differences
     for url in files:
         with opened(url) as store:
@@ -110,10 +112,10 @@ def test_a_difference_is_reported_and_both_stay_locked(statement: str, words: st
 
 
 @pytest.mark.slow
-def test_many_differences_are_cut_short(files: tuple[str, str]) -> None:
+def test_a_long_list_of_differences_is_truncated(files: tuple[str, str]) -> None:
     source, target = files
     some(source)
-    moved = move(source, target, _meddling(target, "update rota_jobs set priority = 7"))
+    moved = move(source, target, _tampering(target, "update rota_jobs set priority = 7"))
     assert len([each for each in moved.differences if "differs in priority" in each]) == 10
     assert moved.differences[10] == "and more"
 
@@ -123,7 +125,7 @@ def test_a_log_that_differs_in_the_last_job_is_reported(files: tuple[str, str]) 
     some(source, 3)
     with closing(sqlite3.connect(source.removeprefix("sqlite:///"))) as there, there:
         there.execute("insert into rota_logs select max(id), 1, 1, '[]' from rota_jobs")
-    [difference] = move(source, target, _meddling(target, "delete from rota_logs")).differences
+    [difference] = move(source, target, _tampering(target, "delete from rota_logs")).differences
     assert difference.endswith("differs in logs")
 
 
@@ -134,8 +136,8 @@ def test_a_lasting_key_that_differs_is_reported(files: tuple[str, str]) -> None:
         for key in "ab":
             app.named("charge").using(key=key, key_until="forever").enqueue()
 
-    def meddle(stage: Stage) -> None:
+    def tamper(stage: Stage) -> None:
         if stage.checking:
-            _meddling(target, "update rota_keys set expires_at = 1 where key = 'a'")(stage)
+            _tampering(target, "update rota_keys set expires_at = 1 where key = 'a'")(stage)
 
-    assert move(source, target, meddle).differences == ["the target has 1 of the source's 2 lasting keys"]
+    assert move(source, target, tamper).differences == ["the target has 1 of the source's 2 lasting keys"]

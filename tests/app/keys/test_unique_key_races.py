@@ -28,9 +28,9 @@ def test_threads_that_enqueue_one_key_at_once_make_one_job(app: Rota) -> None:
 
     with ThreadPoolExecutor(THREADS) as pool:
         for round_ in range(ROUNDS):
-            answers = list(pool.map(race, [round_] * THREADS))
-            assert len({id for id, _ in answers}) == 1
-            assert sum(not existed for _, existed in answers) == 1
+            results = list(pool.map(race, [round_] * THREADS))
+            assert len({id for id, _ in results}) == 1
+            assert sum(not existed for _, existed in results) == 1
 
 
 RACER = """
@@ -41,13 +41,13 @@ url, threads, rounds = sys.argv[1], int(sys.argv[2]), int(sys.argv[3])
 app = Rota(url)
 app.store
 together = threading.Barrier(threads)
-said = threading.Lock()
+print_lock = threading.Lock()
 
 def race():
     for round_ in range(rounds):
         together.wait()
         job = app.named("once").using(key=f"round {round_}").enqueue()
-        with said:
+        with print_lock:
             print(round_, job.id, job.existed)
 
 print("ready", flush=True)
@@ -69,7 +69,7 @@ def test_processes_of_threads_that_enqueue_one_key_at_once_make_one_job(store_ur
     for racer in racers:
         assert racer.stdout is not None
         assert racer.stdout.readline() == "ready\n"
-    answers = []
+    results = []
     for racer in racers:
         assert racer.stdin is not None
         racer.stdin.write("go\n")
@@ -77,11 +77,11 @@ def test_processes_of_threads_that_enqueue_one_key_at_once_make_one_job(store_ur
     for racer in racers:
         out, err = racer.communicate(timeout=60)
         assert (racer.returncode, err) == (0, "")
-        answers += [line.split() for line in out.splitlines()]
+        results += [line.split() for line in out.splitlines()]
 
-    assert len(answers) == THREADS * PROCESSES * ROUNDS
-    new = Counter(round_ for round_, _, existed in answers if existed == "False")
+    assert len(results) == THREADS * PROCESSES * ROUNDS
+    new = Counter(round_ for round_, _, existed in results if existed == "False")
     assert new == {str(round_): 1 for round_ in range(ROUNDS)}
-    assert len({(round_, id) for round_, id, _ in answers}) == ROUNDS
+    assert len({(round_, id) for round_, id, _ in results}) == ROUNDS
     with Rota(store_url) as app:
         assert app.stats().states["queued"] == ROUNDS

@@ -1,4 +1,4 @@
-"""Of one key a task has at most one unfinished job, and every road to its end frees the key."""
+"""A task has at most one unfinished job for each unique key, and every way of finishing frees the key."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ pytestmark = pytest.mark.all_stores
 
 @pytest.fixture
 def pay(clocked: Rota) -> Callable[..., None]:
-    """A task whose body does what its argument says."""
+    """A task whose argument selects its outcome."""
 
     @clocked.task(name="pay", max_attempts=2)
     def pay(do: str = "return") -> None:
@@ -29,47 +29,47 @@ def pay(clocked: Rota) -> Callable[..., None]:
     return pay
 
 
-def put(app: Rota, *args: str, **options: object) -> Job[object]:
+def enqueue_payment(app: Rota, *args: str, **options: object) -> Job[object]:
     return app.named("pay").using(**{"key": "order:1", **options}).enqueue(*args)  # type: ignore[arg-type]
 
 
 @pytest.mark.usefixtures("pay")
 class TestOneKey:
     def test_a_second_enqueue_with_the_key_returns_the_first_job(self, clocked: Rota) -> None:
-        first, second = put(clocked), put(clocked, "raise", priority=5)
+        first, second = enqueue_payment(clocked), enqueue_payment(clocked, "raise", priority=5)
         assert (first.existed, second.existed, second.id) == (False, True, first.id)
         assert second.priority == 0
         assert len(clocked.jobs()) == 1
 
     def test_each_task_has_keys_of_its_own(self, clocked: Rota) -> None:
-        assert put(clocked).id != clocked.named("other").using(key="order:1").enqueue().id
+        assert enqueue_payment(clocked).id != clocked.named("other").using(key="order:1").enqueue().id
 
-    def test_a_key_counts_across_queues(self, clocked: Rota) -> None:
-        assert put(clocked, queue="fast").id == put(clocked, queue="slow").id
+    def test_a_key_is_unique_across_queues(self, clocked: Rota) -> None:
+        assert enqueue_payment(clocked, queue="fast").id == enqueue_payment(clocked, queue="slow").id
 
-    def test_a_key_counts_while_the_job_runs(self, clocked: Rota) -> None:
-        job = put(clocked)
+    def test_a_key_is_held_while_the_job_runs(self, clocked: Rota) -> None:
+        job = enqueue_payment(clocked)
         claimed(clocked)
-        again = put(clocked)
+        again = enqueue_payment(clocked)
         assert (again.id, again.existed, again.status) == (job.id, True, State.RUNNING)
 
-    def test_a_key_counts_between_attempts(self, clocked: Rota) -> None:
-        job = put(clocked, "raise")
+    def test_a_key_is_held_between_attempts(self, clocked: Rota) -> None:
+        job = enqueue_payment(clocked, "raise")
         clocked.run_one()
         assert job.refresh().status is State.SCHEDULED
-        assert put(clocked).existed
+        assert enqueue_payment(clocked).existed
 
     def test_a_key_until_started_is_free_once_the_job_runs(self, clocked: Rota) -> None:
-        job = put(clocked, key_until="started")
-        assert put(clocked, key_until="started").id == job.id
+        job = enqueue_payment(clocked, key_until="started")
+        assert enqueue_payment(clocked, key_until="started").id == job.id
         claimed(clocked)
-        following = put(clocked, key_until="started")
+        following = enqueue_payment(clocked, key_until="started")
         assert (following.existed, following.status) == (False, State.QUEUED)
 
-    def test_a_job_whose_key_was_taken_meanwhile_is_tried_again_all_the_same(self, clocked: Rota, clock: Clock) -> None:
-        first = put(clocked, "raise", key_until="started")
+    def test_a_rescued_job_is_retried_although_another_job_has_taken_its_key(self, clocked: Rota, clock: Clock) -> None:
+        first = enqueue_payment(clocked, "raise", key_until="started")
         claimed(clocked, seconds=30)
-        second = put(clocked, key_until="started")
+        second = enqueue_payment(clocked, key_until="started")
         clock.forward(31)  # the worker is lost, and its job goes back beside the one that has the key now
         happened = [str(event) for event in clocked.drain()]
         clock.forward(3600)
@@ -78,9 +78,9 @@ class TestOneKey:
         assert (first.refresh().status, second.refresh().status) == (State.FAILED, State.SUCCEEDED)
 
     def test_a_failing_job_whose_key_was_taken_meanwhile_waits_for_its_next_attempt(self, clocked: Rota, clock: Clock) -> None:
-        first = put(clocked, "raise", key_until="started")
+        first = enqueue_payment(clocked, "raise", key_until="started")
         clocked.run_one()
-        second = put(clocked, "raise", key_until="started")
+        second = enqueue_payment(clocked, "raise", key_until="started")
         assert not second.existed
         clock.forward(3600)
         clocked.drain()
@@ -88,61 +88,61 @@ class TestOneKey:
         clocked.drain()
         assert (first.refresh().status, second.refresh().status) == (State.FAILED, State.FAILED)
 
-    def test_a_retry_by_hand_is_refused_while_another_job_has_the_key(self, clocked: Rota) -> None:
-        first = put(clocked, "abandon")
+    def test_a_manual_retry_is_refused_while_another_job_has_the_key(self, clocked: Rota) -> None:
+        first = enqueue_payment(clocked, "abandon")
         clocked.drain()
-        put(clocked)
+        enqueue_payment(clocked)
         with pytest.raises(MoveRefused, match="is failed and cannot be retried: another unfinished job has its key"):
             first.retry()
         assert first.refresh().status is State.FAILED
 
-    def test_a_retry_by_hand_takes_the_key_again(self, clocked: Rota) -> None:
-        first = put(clocked, "abandon")
+    def test_a_manual_retry_takes_the_key_again(self, clocked: Rota) -> None:
+        first = enqueue_payment(clocked, "abandon")
         clocked.drain()
         first.retry()
-        assert put(clocked).id == first.id
+        assert enqueue_payment(clocked).id == first.id
 
     def test_a_kept_result_does_not_hold_the_key(self, clocked: Rota) -> None:
-        first = put(clocked)
+        first = enqueue_payment(clocked)
         clocked.drain()
-        again = put(clocked)
+        again = enqueue_payment(clocked)
         assert (first.refresh().status, again.existed) == (State.SUCCEEDED, False)
 
 
 def _succeeds(app: Rota, clock: Clock) -> None:
-    put(app)
+    enqueue_payment(app)
     app.drain()
 
 
 def _fails_for_good(app: Rota, clock: Clock) -> None:
-    put(app, "raise")
+    enqueue_payment(app, "raise")
     app.drain()
     clock.forward(3600)
     app.drain()
 
 
 def _is_abandoned(app: Rota, clock: Clock) -> None:
-    put(app, "abandon")
+    enqueue_payment(app, "abandon")
     app.drain()
 
 
 def _is_cancelled_while_queued(app: Rota, clock: Clock) -> None:
-    put(app).cancel()
+    enqueue_payment(app).cancel()
 
 
 def _is_cancelled_while_scheduled(app: Rota, clock: Clock) -> None:
-    put(app, delay=60).cancel()
+    enqueue_payment(app, delay=60).cancel()
 
 
 def _is_cancelled_while_running(app: Rota, clock: Clock) -> None:
-    job = put(app)
+    job = enqueue_payment(app)
     worker, _ = claimed(app)
     job.cancel()
     app.store.leave(worker, app.now())
 
 
 def _is_deleted(app: Rota, clock: Clock) -> None:
-    put(app).delete()
+    enqueue_payment(app).delete()
 
 
 def _is_pruned(app: Rota, clock: Clock) -> None:
@@ -152,13 +152,13 @@ def _is_pruned(app: Rota, clock: Clock) -> None:
 
 
 def _is_lost_on_its_last_attempt(app: Rota, clock: Clock) -> None:
-    put(app, max_attempts=1)
+    enqueue_payment(app, max_attempts=1)
     claimed(app, seconds=30)
     clock.forward(31)
     app.drain()
 
 
-ROADS = (
+ENDINGS = (
     _succeeds,
     _fails_for_good,
     _is_abandoned,
@@ -172,10 +172,10 @@ ROADS = (
 
 
 @pytest.mark.usefixtures("pay")
-@pytest.mark.parametrize("road", ROADS, ids=lambda road: road.__name__[1:])
-def test_the_key_is_free_once_the_job(clocked: Rota, clock: Clock, road: Callable[[Rota, Clock], None]) -> None:
-    road(clocked, clock)
-    job = put(clocked)
+@pytest.mark.parametrize("ending", ENDINGS, ids=lambda ending: ending.__name__[1:])
+def test_the_key_is_free_however_the_job_ends(clocked: Rota, clock: Clock, ending: Callable[[Rota, Clock], None]) -> None:
+    ending(clocked, clock)
+    job = enqueue_payment(clocked)
     assert (job.existed, job.status) == (False, State.QUEUED)
 
 

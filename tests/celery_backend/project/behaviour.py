@@ -114,7 +114,7 @@ def test_pickle_is_not_read_unless_accepted(worker):
     assert "unpickled" not in events()
 
 
-def test_canvas(worker):
+def test_a_chord_chained_to_a_task_returns_its_result(worker):
     assert get((chord([shop.echo.s(n) for n in range(4)], shop.total.s()) | shop.echo.s()).delay()) == 6
 
 
@@ -163,7 +163,7 @@ def test_a_retry_that_sends_nothing_is_reported_in_the_failure(worker):
     assert "no retry was sent" in ended(shop.bare_retry.delay()).attempts()[0].failure.message
 
 
-def test_routes(worker):
+def test_an_exchange_and_routing_key_select_the_bound_queue(worker):
     assert ended(app.send_task("shop.echo", exchange="shop", routing_key="mail.receipt")).queue == "mail"
     with pytest.raises(NotSupported, match="no queue is bound"):
         app.send_task("shop.echo", exchange="shop", routing_key="nowhere")
@@ -272,7 +272,7 @@ def test_celerys_own_summary_hides_nothing(value):
     assert (shown["args"], shown["kwargs"]) == ([value], {"also": value})
 
 
-def test_time_limits(worker):
+def test_soft_and_hard_time_limits_stop_a_task(worker):
     assert get(shop.sleep.apply_async([600], soft_time_limit=1)) == "soft"
     result = shop.sleep.apply_async([600], time_limit=0.2)
     with pytest.raises(TimeLimitExceeded):
@@ -335,7 +335,7 @@ def test_revoked_and_expired_tasks_do_not_use_up_a_rate_limit(worker):
     jobs_of(second)[0].cancel()
 
 
-def test_terminate(worker):
+def test_revoke_with_terminate_stops_a_running_task(worker):
     result = shop.sleep.apply_async([600], {"event": "to be killed"}, compression="zlib")
     eventually(lambda: "to be killed" in events())
     active = {each["id"]: (each["args"], each["kwargs"]) for each in app.control.inspect().active()["one@shop"]}
@@ -346,7 +346,7 @@ def test_terminate(worker):
     eventually(lambda: f"revoked {result.id} True" in events())
 
 
-def test_inspect(worker):
+def test_inspect_describes_the_worker(worker):
     inspect = app.control.inspect()
     assert inspect.ping() == {"one@shop": {"ok": "pong"}}
     assert app.control.ping(["other@shop"]) == []
@@ -379,7 +379,7 @@ def test_a_limit_is_not_computed_from_a_summary(worker, options):
         get(shop.metered.apply_async(["text"], **options))
 
 
-def test_beat(worker):
+def test_beat_entries_run_and_crontabs_become_cron_expressions(worker):
     eventually(lambda: "tick" in events())
     assert beat.timing_of(app, "friday", app.conf.beat_schedule["friday"]).expression == "0 9 13 * *"
     assert beat.timing_of(app, "n", {"schedule": crontab(30, 7, "sun,mon")}).expression == "30 7 * * 0,1"
@@ -572,7 +572,7 @@ def test_every_feature_of_celery_is_listed_once(known, names):
     assert {listed.count(name) for name in names} == {1}, [name for name in names if listed.count(name) != 1]
 
 
-def test_check_names_what_it_does_not_know_to_work(monkeypatch, tmp_path):
+def test_check_names_unknown_settings_and_extensions(monkeypatch, tmp_path):
     monkeypatch.setitem(checks.DEFAULTS, "worker_novelty", None)
     monkeypatch.setattr(Task, "novelty", None, raising=False)
     (tmp_path / "redbeat.py").touch()
@@ -623,7 +623,7 @@ def test_check_takes_the_workers_flags():
         ),
     ],
 )
-def test_commands(command, status, text, tmp_path):
+def test_commands_print_the_expected_text_and_exit_status(command, status, text, tmp_path):
     environment = os.environ | {"PYTHONPATH": str(Path.cwd())}
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, cwd=tmp_path, env=environment)
     assert text in done.stdout + done.stderr
@@ -639,7 +639,7 @@ def test_a_warm_shutdown_waits_for_the_task(worker):
     assert {"worker_process_init", "worker_process_shutdown", "worker_shutdown"} <= set(events())
 
 
-def test_the_workers_flags():
+def test_the_workers_flags_take_effect():
     Path("extra.py").write_text("import os, shop\n@shop.app.task\ndef pid():\n    return os.getpid()\n")
     flags = "-c 1 -Q flags,other -X other -I extra -n flags --max-tasks-per-child 1 --soft-time-limit 2 --pidfile pid -f log"
     with running(*ROTA, "-A", "shop", "worker", *flags.split()) as process:

@@ -58,7 +58,7 @@ def test_a_thread_that_outlasts_its_time_limit_stores_and_sends_nothing():
 
 
 @pytest.mark.parametrize("pool", ["prefork", "threads"])
-def test_a_task_that_returns_before_its_limits_wins(pool):
+def test_a_task_that_returns_before_its_time_limits_succeeds(pool):
     with working(pool) as worker:
         result = send(worker, till.just_in_time, "a", time_limit=LIMIT + 0.5, soft_time_limit=LIMIT)
         eventually(lambda: "after a" in events() or "refund a" in events())
@@ -112,7 +112,7 @@ def test_a_pool_process_cleans_up_before_it_is_killed():
         assert "active [('till.locking', ['cut'])]" in events()
 
 
-def test_every_ending_outlasts_an_outage_of_the_backend_and_leaves_no_arguments():
+def test_every_outcome_outlasts_a_backend_outage_and_leaves_no_arguments():
     with working("prefork", UNRELIABLE="1", FORGET="1") as worker, Rota(STORE) as rota:
         retried = send(worker, till.fail_twice, "retried")
         eventually(lambda: "refund retried" in events())

@@ -66,7 +66,7 @@ def test_without_a_monitor_nothing_is_written():
 
 
 @pytest.mark.parametrize("pool", ["prefork", "threads"])
-def test_flower(pool):
+def test_flower_shows_and_controls_workers_and_tasks(pool):
     name = f"{pool}@mill"
     with serving(*FLOWER) as fetch, working(name, "-P", pool) as worker:
 
@@ -107,7 +107,7 @@ def test_flower(pool):
         eventually(lambda: api("workers?status=1")[name] is False)
 
 
-def test_celery_exporter_and_celery_events():
+def test_celery_exporter_and_celery_events_receive_events():
     exporter = (
         os.environ["MONITORS"],
         "-c",

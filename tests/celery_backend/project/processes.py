@@ -37,7 +37,7 @@ def working(*flags, command=("-m", "celery", "-A", "mill", "worker"), **variable
             process.kill()
 
 
-def test_a_worker_forks_its_pool_runs_bootsteps_and_beats():
+def test_a_worker_forks_its_pool_and_runs_bootsteps_heartbeats_and_beat():
     with working("-c", "2", "-B", "--heartbeat-interval", "1") as process:
         eventually(lambda: {"timer", "heartbeat"} <= set(events()) and events().count("tick") >= 4)
         seen = set()

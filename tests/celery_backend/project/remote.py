@@ -66,7 +66,7 @@ def test_the_main_process_receives_each_try_but_no_revoked_task(worker):
     assert app.control.inspect(["one@mill"]).revoked()["one@mill"] == ["never", "sent"]
 
 
-def test_protocol_1(worker):
+def test_protocol_1_messages_run(worker):
     old = type(app)(broker=URL, backend=URL, set_as_current=False, task_protocol=1, task_compression="zlib")
     add = old.signature("remote.total")
     assert get(chord([add.clone([[1, 2], 1]), add.clone([[4]])], add.clone(), app=old).delay()) == 7

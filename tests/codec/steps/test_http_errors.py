@@ -1,4 +1,4 @@
-"""The saved error of an HTTP client serves its usual handler, and holds no cookie or credential."""
+"""The saved error of an HTTP client works with its usual handler, and holds no cookie or credential."""
 
 import asyncio
 import socket
@@ -108,7 +108,7 @@ HANDLERS = {
 
 
 @pytest.mark.parametrize("client", HANDLERS)
-def test_a_handler_reads_the_same_in_a_replay(client, url):
+def test_a_handler_reads_the_same_values_from_a_replayed_error(client, url):
     def read(error):
         status, headers, *rest = HANDLERS[client](error)
         found = headers["retry-after"], headers.get("Retry-After"), headers.get("Missing", 1), "set-cookie" in headers
@@ -139,7 +139,7 @@ def test_a_url_without_its_query_can_only_be_printed(client, url):
 
 
 @pytest.mark.parametrize("client", [with_httpx, with_requests])
-def test_a_body_that_is_not_json_raises_as_it_did(client, url):
+def test_a_replayed_body_that_is_not_json_raises_the_same_error(client, url):
     with pytest.raises(ValueError, match="Expecting value"):
         replayed(raised(client, url.replace("pay", "html"))).response.json()
 

@@ -45,7 +45,7 @@ def digest(*args, **kwargs):
     return StepArguments(print, args, kwargs).digest
 
 
-def test_the_digest_that_stores_hold_never_changes():
+def test_the_stored_digest_of_known_arguments_never_changes():
     values = [None, True, -7, 0.1, Decimal("1.50"), "é\ud800", b"x", UUID(int=5), NOON, NOON.date(), timedelta(1), Color.RED]
     arguments = StepArguments(print, [values, {"a", "b", "c", "d"}, {"z": Order(1), 2: object()}], {"to": "ann"})
     assert arguments.digest.short == "2360fb1202688760378828b7f22ee25e"
@@ -78,7 +78,7 @@ def test_the_digest_that_stores_hold_never_changes():
         *((kind(amount=1), kind(amount=9)) for kind in (Order, Packed, Model, Slotted)),
     ],
 )
-def test_other_values_have_another_digest(one, other):
+def test_different_values_have_different_digests(one, other):
     assert digest(one) != digest(other)
     assert digest(x=one) != digest(x=other)
     assert StepArguments(partial(print, one), (), {}).digest != StepArguments(partial(print, other), (), {}).digest
@@ -102,7 +102,7 @@ def test_other_values_have_another_digest(one, other):
         ({"pin": pydantic.SecretBytes(b"1234")}, {"pin": pydantic.SecretBytes(b"9999")}),
     ],
 )
-def test_equal_and_opaque_values_have_the_same(one, other):
+def test_equal_or_opaque_values_have_the_same_digest(one, other):
     assert digest(one) == digest(other)
 
 
@@ -125,12 +125,12 @@ def test_no_two_amounts_share_a_digest():
     assert len(set(map(digest, amounts))) == len(amounts)
 
 
-def test_a_keyword_cannot_pass_for_two():
+def test_a_crafted_keyword_name_does_not_collide_with_two_keywords():
     assert digest(a=None, b=None) != digest(**{"a=None,b": None})
     assert digest(a=None, b=None) != digest(**{"61=None,62": None})
 
 
-def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_call():
+def test_a_legacy_digest_is_not_compared_if_the_argument_was_mutated_after_the_call():
     values = [1]
     arguments = StepArguments(print, [values], {})
     assert not arguments.match(0)
@@ -142,7 +142,7 @@ def test_an_old_digest_is_not_held_against_an_argument_that_changed_after_the_ca
 @pytest.mark.parametrize(
     "saved", [Digest("00" * 16), Digest("ff" * 16, "00"), Digest("0f" * 16, "01" * 16, "00" * 16, "00" * 4)]
 )
-def test_a_value_with_a_digest_is_the_same_json(saved):
+def test_a_value_with_an_appended_digest_decodes_as_the_same_json(saved):
     text = with_digest("[1]", saved)
     assert (msgspec.json.decode(text), split_digest(text)) == ([1], ("[1]", saved))
     assert "\n" not in text  # 0.2.0 would take what follows for a digest of its own

@@ -1,4 +1,4 @@
-"""A replayed error matches the same `except` clauses as the original, and has its parts whole or fails the job."""
+"""A replayed error matches the same `except` clauses as the original, and using a part that was not saved fails the job."""
 
 import builtins
 import errno
@@ -252,7 +252,7 @@ def test_a_job_that_raises_an_incomplete_error_again_is_recorded_and_logged(memo
     assert (job.refresh().status, job.reason[:3], seen[0][0][:3]) == ("failed", "xxx", "xxx")
 
 
-def test_a_class_that_the_task_defines_is_that_of_the_current_run():
+def test_a_locally_defined_error_class_is_restored_as_the_class_of_the_current_run():
     def task(run, saved, in_thread=False):
         class LocalError(KeyError):
             number = run
@@ -270,7 +270,7 @@ def test_a_class_that_the_task_defines_is_that_of_the_current_run():
     halts(getattr, task(2, saved, in_thread=True), "number")
 
 
-def test_a_class_that_is_not_imported_has_all_its_bases_and_no_other(tmp_path, monkeypatch):
+def test_an_error_whose_class_is_not_imported_is_restored_with_exactly_its_base_classes(tmp_path, monkeypatch):
     (tmp_path / "lazy_sdk.py").write_text("class Declined(KeyError, ConnectionError): code = 402")
     monkeypatch.syspath_prepend(tmp_path)
     saved = save_error(__import__("lazy_sdk").Declined("no"))

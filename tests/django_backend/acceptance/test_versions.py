@@ -18,8 +18,8 @@ HERE = Path(__file__).parent
 MAIN_PATH = "(store_in_the_projects_database and sqlite) or common_mistakes or checks_name_each_mistake or immediate_and_dummy"
 """These exercise the tasks framework, which Django 6 brings in place of the backport."""
 INTEGRATIONS = (
-    "test_pytest_django or no_job_is_left or permissions_control or test_names or a_session_setting or process_died"
-    " or (postgres and (store_in_the_projects_database or test_parallel))"
+    "under_pytest_django or no_job_is_left or permissions_control or test_names or a_session_setting or process_died"
+    " or (postgres and (store_in_the_projects_database or pass_in_parallel))"
 )
 """These rely on Django's test runner, admin, commands and connections."""
 
@@ -31,7 +31,7 @@ INTEGRATIONS = (
         only_full("django-6.1", "6.1", INTEGRATIONS),
         only_full("django-6.0", "6.0", MAIN_PATH),
         only_full(
-            "django-lowest", "5.2\n", "store_in_the_projects_database or common_mistakes or (test_pytest_django and sqlite)"
+            "django-lowest", "5.2\n", "store_in_the_projects_database or common_mistakes or (under_pytest_django and sqlite)"
         ),
     ],
     ids=["6.1", "6.1 integrations", "6.0", "lowest"],

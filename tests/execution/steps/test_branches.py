@@ -268,7 +268,7 @@ def test_an_outage_ends_the_run_with_its_cause(job):
     assert job.branches.last_halt() is suspend
 
 
-def test_a_run_that_has_stopped_ends_its_waits_with_that(job):
+def test_a_stopped_run_ends_its_waits_with_the_same_halt(job):
     step, wait = job.enter("step"), job.park("wait", sleep(0.5))
     pause(wait)
     job.run.stopped = Halt("the claim is lost")

@@ -260,7 +260,7 @@ def test_an_error_does_not_free_the_name_of_a_replayed_step(memory):
     assert "uses the step name 'book' twice" in job.refresh().reason
 
 
-def test_an_error_that_a_step_makes_of_an_inner_suspension_does_not_reach_the_task(clocked, clock):
+def test_an_error_that_wraps_a_suspension_inside_a_step_does_not_reach_the_task(clocked, clock):
     def wrapping() -> str:
         try:
             current_job().sleep("inner", "1h")

@@ -1,4 +1,4 @@
-"""`Order` gives saved outcomes their turns, and lets the task act on each before the next."""
+"""`Order` replays saved outcomes in their saved order, and lets the task act on each before the next."""
 
 import asyncio
 import math
@@ -47,7 +47,7 @@ def test_new_outcomes_go_before_the_saved_ones_that_are_left():
     assert pass_all(order) == "yxb"
 
 
-def test_it_is_stalled_only_while_the_next_step_is_not_called_and_no_function_runs():
+def test_the_order_is_stalled_only_while_the_next_step_is_not_called_and_no_function_runs():
     order = order_of("ab")
     order.arrive(object(), "b")
     assert order.is_stalled
@@ -86,7 +86,7 @@ def test_a_withdrawn_step_keeps_its_position_for_its_next_call():
     assert pass_all(order) == "ab"
 
 
-def test_a_step_that_came_late_is_not_restored_by_another():
+def test_a_withdrawn_skipped_step_is_not_expected_again_when_another_arrives():
     order = order_of("abc", skipped="ab")
     order.arrive(object(), "a")
     order.withdraw("a")
@@ -94,7 +94,7 @@ def test_a_step_that_came_late_is_not_restored_by_another():
     assert pass_all(order) == "bc"
 
 
-def test_only_an_earlier_event_is_before_a_position():
+def test_is_before_is_true_only_for_an_event_saved_before_the_position():
     order = order_of("ab")
     assert [order.is_before(event, (1, math.inf)) for event in ("a", "b", "other", None)] == [True, False, False, False]
 
@@ -129,7 +129,7 @@ def test_a_thread_does_not_wait_for_itself():
 
 
 @pytest.mark.parametrize("how", ["ends", "calls a step"])
-def test_the_pause_is_shorter_once_the_thread_has_gone_on(stopwatch, how):
+def test_the_pause_is_shorter_once_the_thread_has_ended_or_called_a_step(stopwatch, how):
     order, flow = order_of("b"), threading.current_thread()
     if how == "ends":
         flow = threading.Thread(target=int)
@@ -171,7 +171,7 @@ def test_coroutines_get_turns_and_no_pause_on_a_loop_that_hides_its_callbacks(mo
     assert asyncio.run(pauses()) == [0] * turns
 
 
-def test_the_wait_that_was_over_first_goes_first_once_none_is_checking():
+def test_the_wait_that_ended_first_returns_first_once_no_wait_is_checking():
     order = order_of("")
     late, early = waiting(order, goal=Goal.QUIET), waiting(order, goal=Goal.QUIET)
     late.rank, early.rank = (2,), (1,)
@@ -205,7 +205,7 @@ def test_a_withdrawn_step_must_be_called_again():
     assert (order.is_replayed, order.skip(), order.is_replayed, order.is_stalled) == (False, ["b"], True, False)
 
 
-def test_passing_a_skipped_event_brings_back_the_others():
+def test_skipped_events_are_expected_again_once_one_of_them_has_passed():
     order = order_of("ab", skipped="ab")
     order.passed("b")
     assert pass_all(order) == "a"
@@ -227,7 +227,7 @@ def test_a_step_is_woken_when_its_turn_comes():
     assert woken == ["b"]
 
 
-def test_the_next_wait_is_woken_when_the_one_before_it_has_gone():
+def test_the_next_wait_is_woken_when_the_previous_one_is_removed():
     order, woken = order_of(""), []
     first, second = waiting(order, goal=Goal.QUIET), waiting(order, goal=Goal.QUIET)
     first.rank, second.rank, second.wake = (1,), (2,), lambda: woken.append("second")

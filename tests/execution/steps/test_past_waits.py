@@ -203,7 +203,7 @@ def test_a_past_gather_whose_job_is_unfinished_is_polled(memory, parts):
     assert run_to_end(past_waits.PastWaits(replay.run, replay.journal).take(call)) is None
 
 
-def test_a_run_that_was_overtaken_gets_no_outcome_that_it_has_read_since(memory, monkeypatch):
+def test_a_run_ignores_the_outcomes_that_it_reads_after_its_job_was_claimed_again(memory, monkeypatch):
     got = []
 
     @memory.task

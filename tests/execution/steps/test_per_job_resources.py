@@ -78,7 +78,7 @@ def shop(request, tmp_path):
 
 
 @pytest.fixture
-def apart(tmp_path, jobs_db):
+def separate_shop(tmp_path, jobs_db):
     with Rota(f"sqlite:///{jobs_db}") as app:
         yield Shop(app, f"sqlite:///{tmp_path}/shop.db")
 
@@ -98,14 +98,14 @@ pytestmark = pytest.mark.all_stores
 
 @each_way
 @pytest.mark.slow(unless="error")
-def test_a_resource_that_a_step_opens_commits_with_that_step(apart, how):
+def test_a_resource_that_a_step_opens_commits_with_that_step(separate_shop, how):
     def order() -> None:
-        current_job().step("reserve", apart.write, "reserved")
+        current_job().step("reserve", separate_shop.write, "reserved")
         interrupt(how)
-        apart.write("shipped")
+        separate_shop.write("shipped")
 
-    assert apart.run(order) == ("succeeded", ["reserved", "shipped"], [])
-    assert apart.calls == ["reserved", "shipped"]
+    assert separate_shop.run(order) == ("succeeded", ["reserved", "shipped"], [])
+    assert separate_shop.calls == ["reserved", "shipped"]
 
 
 def test_concurrent_steps_have_a_session_each(shop):
@@ -117,25 +117,25 @@ def test_concurrent_steps_have_a_session_each(shop):
     assert len(shop.calls) == 2
 
 
-def test_a_step_whose_commit_fails_is_not_saved(apart):
-    status, rows, _ = apart.run(lambda: current_job().step("reserve", apart.write, None))
-    assert (status, rows, apart.job.steps(), len(apart.calls)) == ("failed", [], [], 2)
-    assert "NOT NULL" in apart.job.reason
+def test_a_step_whose_commit_fails_is_not_saved(separate_shop):
+    status, rows, _ = separate_shop.run(lambda: current_job().step("reserve", separate_shop.write, None))
+    assert (status, rows, separate_shop.job.steps(), len(separate_shop.calls)) == ("failed", [], [], 2)
+    assert "NOT NULL" in separate_shop.job.reason
 
 
 @pytest.mark.parametrize("rolls_back", [True, False])
-def test_no_step_begins_while_a_resource_is_open_that_may_roll_back(apart, rolls_back):
-    scratch = apart.app.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back)
-    status, rows, _ = apart.run(lambda: scratch.get() or current_job().step("reserve", apart.write, "reserved"))
+def test_no_step_begins_while_a_resource_is_open_that_may_roll_back(separate_shop, rolls_back):
+    scratch = separate_shop.app.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back)
+    status, rows, _ = separate_shop.run(lambda: scratch.get() or current_job().step("reserve", separate_shop.write, "reserved"))
     assert (status, rows) == (("failed", []) if rolls_back else ("succeeded", ["reserved"]))
-    assert not rolls_back or "put the work that shares it into one step" in apart.job.reason
+    assert not rolls_back or "put the work that shares it into one step" in separate_shop.job.reason
 
 
-def test_a_rehearsal_reports_a_step_that_would_be_refused(apart):
-    apart.app.task(name="order")(lambda: current_job().step("reserve", int) or current_job().receive("paid")).enqueue()
-    apart.app.drain()
-    apart.app.wrap_jobs(nullcontext)
-    [rehearsed] = rehearse(apart.app)
+def test_a_rehearsal_reports_a_step_that_would_be_refused(separate_shop):
+    separate_shop.app.task(name="order")(lambda: current_job().step("reserve", int) or current_job().receive("paid")).enqueue()
+    separate_shop.app.drain()
+    separate_shop.app.wrap_jobs(nullcontext)
+    [rehearsed] = rehearse(separate_shop.app)
     assert (rehearsed.verdict, "cannot begin in a context of wrap_jobs" in rehearsed.reason) == ("unjudged", True)
 
 
@@ -165,18 +165,18 @@ def test_a_rehearsal_does_not_pass_a_job_whose_open_resource_will_fail_it(memory
     assert job.refresh().status == status
 
 
-def test_a_commit_that_fails_at_a_wait_fails_the_attempt(apart):
-    status, _, _ = apart.run(lambda: apart.write(None) or interrupt("wait"), max_attempts=1)
-    assert (status, apart.calls) == ("failed", [None])
+def test_a_commit_that_fails_at_a_wait_fails_the_attempt(separate_shop):
+    status, _, _ = separate_shop.run(lambda: separate_shop.write(None) or interrupt("wait"), max_attempts=1)
+    assert (status, separate_shop.calls) == ("failed", [None])
 
 
-def test_continuing_as_new_commits(apart):
+def test_continuing_as_new_commits(separate_shop):
     def count(left: int = 1) -> None:
-        apart.write(str(left))
+        separate_shop.write(str(left))
         if left:
             current_job().continue_as_new(left - 1)
 
-    assert apart.run(count) == ("succeeded", ["0", "1"], [])
+    assert separate_shop.run(count) == ("succeeded", ["0", "1"], [])
 
 
 @pytest.mark.parametrize("in_step", [False, True])
@@ -198,7 +198,7 @@ def test_a_caught_error_that_has_aborted_the_transaction_fails_the_attempt(shop,
 
 @pytest.mark.slow
 @pytest.mark.parametrize("driver", ["sqlalchemy", "psycopg", "async psycopg", "asyncpg"])
-def test_so_does_a_failed_statement_on_postgres(request, tmp_path, driver):
+def test_a_caught_error_of_a_failed_statement_on_postgres_fails_the_attempt(request, tmp_path, driver):
     @asynccontextmanager
     async def connected():
         if driver == "asyncpg":
@@ -228,39 +228,39 @@ def test_so_does_a_failed_statement_on_postgres(request, tmp_path, driver):
 
 
 @pytest.mark.parametrize("commits", [False, True])
-def test_a_session_that_the_task_closes_without_a_commit_fails_the_attempt(apart, commits):
+def test_a_session_that_the_task_closes_without_a_commit_fails_the_attempt(separate_shop, commits):
     def write() -> None:
-        with apart.db.get() as session:
+        with separate_shop.db.get() as session:
             session.add(Event(name="new"))
             if commits:
                 session.commit()
 
-    assert apart.run(write)[:2] == (("succeeded", ["new"]) if commits else ("failed", []))
+    assert separate_shop.run(write)[:2] == (("succeeded", ["new"]) if commits else ("failed", []))
 
 
-def test_a_step_in_a_thread_without_the_jobs_context_has_its_own(apart):
+def test_a_step_in_a_thread_without_the_jobs_context_has_its_own_resource(separate_shop):
     def order() -> None:
         with ThreadPoolExecutor(1) as pool:
-            pool.submit(current_job().step, "reserve", apart.write, "reserved").result()
+            pool.submit(current_job().step, "reserve", separate_shop.write, "reserved").result()
 
-    assert apart.run(order) == ("succeeded", ["reserved"], [])
+    assert separate_shop.run(order) == ("succeeded", ["reserved"], [])
 
 
-def test_a_step_that_returns_after_its_timeout_commits_nothing(apart, start_timeout):
+def test_a_step_that_returns_after_its_timeout_commits_nothing(separate_shop, start_timeout):
     go, ended = threading.Event(), threading.Event()
 
-    @apart.app.task(timeout=0.05, max_attempts=1)
+    @separate_shop.app.task(timeout=0.05, max_attempts=1)
     def order() -> None:
         try:
-            current_job().step("reserve", lambda: apart.write("late") or (start_timeout() and go.wait(PATIENCE)))
+            current_job().step("reserve", lambda: separate_shop.write("late") or (start_timeout() and go.wait(PATIENCE)))
         finally:
             ended.set()
 
-    with apart.app.beside():
+    with separate_shop.app.beside():
         assert order.enqueue().wait(PATIENCE).status == "failed"
         go.set()
         eventually(ended.is_set)
-    assert apart.run(lambda: None)[1] == []
+    assert separate_shop.run(lambda: None)[1] == []
 
 
 def test_finish_within_and_an_enqueue_commit_with_the_session(shop):
@@ -274,20 +274,23 @@ def test_finish_within_and_an_enqueue_commit_with_the_session(shop):
     assert shop.run(order) == ("succeeded", ["confirmed", "paid"], [])
 
 
-def test_a_rehearsal_commits_nothing(apart):
-    @apart.app.task
+def test_a_rehearsal_commits_nothing(separate_shop):
+    @separate_shop.app.task
     def order() -> None:
-        apart.write("outside")
+        separate_shop.write("outside")
         interrupt("wait")
 
     order.enqueue()
-    apart.app.drain()
-    assert [each.verdict for each in rehearse(apart.app)] == ["unjudged"]  # a step might follow the wait
-    assert (len(apart.calls), apart.run(lambda: None)[1].count("outside")) == (2, 2)  # those of the two real runs
+    separate_shop.app.drain()
+    assert [each.verdict for each in rehearse(separate_shop.app)] == ["unjudged"]  # a step might follow the wait
+    assert (len(separate_shop.calls), separate_shop.run(lambda: None)[1].count("outside")) == (
+        2,
+        2,
+    )  # those of the two real runs
 
 
 @pytest.fixture
-def wrapped(apart, tmp_path):
+def wrapped(separate_shop, tmp_path):
     """`wrap_jobs` has the transaction in which the shop writes."""
     current = ContextVar("connection")
 
@@ -297,9 +300,9 @@ def wrapped(apart, tmp_path):
             current.set(connection)
             yield
 
-    apart.app.wrap_jobs(transaction)
-    apart.write = lambda name: current.get().execute("insert into events (name) values (?)", (name,)) and None
-    return apart
+    separate_shop.app.wrap_jobs(transaction)
+    separate_shop.write = lambda name: current.get().execute("insert into events (name) values (?)", (name,)) and None
+    return separate_shop
 
 
 def test_no_step_begins_in_a_context_that_may_roll_back(wrapped):
@@ -309,11 +312,11 @@ def test_no_step_begins_in_a_context_that_may_roll_back(wrapped):
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("ending", "rows"), [("commit", ["new"]), ("flush", []), (None, [])])
-def test_a_step_must_commit_the_session_of_flask_sqlalchemy(apart, ending, rows):
+def test_a_step_must_commit_the_session_of_flask_sqlalchemy(separate_shop, ending, rows):
     web = Flask("shop")
-    web.config["SQLALCHEMY_DATABASE_URI"] = apart.engine.url
+    web.config["SQLALCHEMY_DATABASE_URI"] = separate_shop.engine.url
     db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"poolclass": NullPool})
-    apart.app.wrap_jobs(web.app_context, rolls_back=False)
+    separate_shop.app.wrap_jobs(web.app_context, rolls_back=False)
 
     def write() -> None:
         db.session.add(Event(name="new"))
@@ -321,20 +324,20 @@ def test_a_step_must_commit_the_session_of_flask_sqlalchemy(apart, ending, rows)
             getattr(db.session, ending)()
 
     expected = "succeeded" if rows else "failed", rows
-    assert apart.run(lambda: current_job().step("write", write))[:2] == expected
+    assert separate_shop.run(lambda: current_job().step("write", write))[:2] == expected
     charges = []
-    job = apart.app.task(name="late")(lambda: write() or current_job().step("charge", charges.append, 1)).enqueue()
-    apart.app.drain()
+    job = separate_shop.app.task(name="late")(lambda: write() or current_job().step("charge", charges.append, 1)).enqueue()
+    separate_shop.app.drain()
     assert (job.refresh().status, len(charges)) == (expected[0], len(rows))
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("ending", "status"), [("commit", "succeeded"), ("flush", "failed")])
-def test_flask_sqlalchemy_is_checked_on_the_bind_that_a_step_uses(apart, ending, status):
+def test_flask_sqlalchemy_is_checked_on_the_bind_that_a_step_uses(separate_shop, ending, status):
     web = Flask("shop")
-    web.config["SQLALCHEMY_BINDS"] = {"events": apart.engine.url}
+    web.config["SQLALCHEMY_BINDS"] = {"events": separate_shop.engine.url}
     db = pytest.importorskip("flask_sqlalchemy").SQLAlchemy(web, engine_options={"poolclass": NullPool})
-    apart.app.wrap_jobs(web.app_context, rolls_back=False)
+    separate_shop.app.wrap_jobs(web.app_context, rolls_back=False)
 
     def write() -> None:
         bind = {"bind": db.engines["events"]}
@@ -342,8 +345,8 @@ def test_flask_sqlalchemy_is_checked_on_the_bind_that_a_step_uses(apart, ending,
         getattr(db.session, ending)()
         db.session.execute(Event.__table__.select(), bind_arguments=bind).all()
 
-    job = apart.app.task(name="write", max_attempts=1)(lambda: current_job().step("write", write)).enqueue()
-    apart.app.drain()
+    job = separate_shop.app.task(name="write", max_attempts=1)(lambda: current_job().step("write", write)).enqueue()
+    separate_shop.app.drain()
     assert (job.refresh().status, "commit in the step" in (job.reason or "")) == (status, status == "failed")
 
 
@@ -368,12 +371,12 @@ def test_only_a_write_in_an_explicit_sqlite_transaction_counts_for_flask_sqlalch
 
 
 @pytest.mark.parametrize(("then", "status"), [("read", "succeeded"), ("change", "failed"), ("merge", "succeeded")])
-def test_a_column_that_is_changed_after_its_steps_commit_fails_the_job_unless_it_is_saved(apart, then, status):
-    session = apart.sessions()
+def test_a_column_that_is_changed_after_its_steps_commit_fails_the_job_unless_it_is_saved(separate_shop, then, status):
+    session = separate_shop.sessions()
 
-    @apart.app.transaction
+    @separate_shop.app.transaction
     def db():
-        with session.begin() if then == "read" else apart.sessions.begin() as own:
+        with session.begin() if then == "read" else separate_shop.sessions.begin() as own:
             yield session if then == "read" else own
 
     def task() -> None:
@@ -387,7 +390,7 @@ def test_a_column_that_is_changed_after_its_steps_commit_fails_the_job_unless_it
             current_job().step("ship", lambda: db.get().merge(event) and None)
 
     with session:
-        assert apart.run(task)[0] == status
+        assert separate_shop.run(task)[0] == status
 
 
 @pytest.mark.parametrize("is_foreign", ["extension", "session"])
@@ -411,7 +414,7 @@ def test_a_wait_rolls_back_what_the_next_run_repeats(wrapped):
     assert wrapped.run(lambda: wrapped.write("once") or interrupt("wait")) == ("succeeded", ["once"], [])
 
 
-def test_a_context_that_fails_at_a_wait_fails_the_attempt(apart):
+def test_a_context_that_fails_at_a_wait_fails_the_attempt(separate_shop):
     @contextmanager
     def transaction():
         try:
@@ -419,9 +422,9 @@ def test_a_context_that_fails_at_a_wait_fails_the_attempt(apart):
         finally:
             raise OSError("cannot close")
 
-    apart.app.wrap_jobs(transaction)
-    status, _, _ = apart.run(lambda: interrupt("wait"), max_attempts=1)
-    assert (status, apart.job.reason, apart.job.attempt) == ("failed", "cannot close", 1)
+    separate_shop.app.wrap_jobs(transaction)
+    status, _, _ = separate_shop.run(lambda: interrupt("wait"), max_attempts=1)
+    assert (status, separate_shop.job.reason, separate_shop.job.attempt) == ("failed", "cannot close", 1)
 
 
 def _flaky(shop, failures):

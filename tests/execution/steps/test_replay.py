@@ -141,7 +141,7 @@ def test_the_scope_of_a_nested_step_is_recorded_once(parts):
 
 
 @pytest.mark.parametrize("end", [None, "suspension", "shutdown"])
-def test_a_run_that_is_ending_has_skipped_nothing(parts, end):
+def test_a_suspended_or_stopped_run_reports_no_skipped_steps(parts, end):
     run = after(parts, "a")
     if end == "suspension":
         run.run.suspension = Suspend(0, "sleeps")

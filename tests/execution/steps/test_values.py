@@ -1,4 +1,4 @@
-"""What a step saves with the task's block or transaction."""
+"""What a new step saves when it is postponed or runs in a transaction."""
 
 import pytest
 

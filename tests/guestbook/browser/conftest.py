@@ -1,4 +1,4 @@
-"""The guestbook that a module of tests serves, as its tests want it."""
+"""Fixtures that serve the guestbook for a module of browser tests."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The guestbook in a process of its own, the letters that it sends, and what its visitors do."""
+"""The guestbook in a subprocess, the mail that it sends, and helpers for its visitors' actions."""
 
 from __future__ import annotations
 
@@ -31,42 +31,42 @@ class Guestbook:
         self.database = database
         self.mail = mail
         self._folder = folder
-        self._said = folder / "said.txt"
+        self._output_file = folder / "output.txt"
         self._port = "0"
         self._process: subprocess.Popen[bytes] | None = None
         self.url = ""
 
     def start(self) -> None:
-        told = {
+        variables = {
             "GUESTBOOK_DATABASE": self.database,
             "GUESTBOOK_SMTP": self.mail,
             "GUESTBOOK_SECRET": "kept over starts",
             "PYTHONPATH": str(REPOSITORY),
             "PYTHONUNBUFFERED": "1",
         }
-        before = self.said
-        with self._said.open("ab") as output:
+        before = self.output
+        with self._output_file.open("ab") as file:
             self._process = warm.Popen(
                 [sys.executable, "-m", "examples.guestbook", "--port", self._port],
                 cwd=self._folder,
-                env=os.environ | told,
-                stdout=output,
-                stderr=output,
+                env=os.environ | variables,
+                stdout=file,
+                stderr=file,
             )
-        found = eventually(lambda: self._ended() or re.search(r"(http://127\.0\.0\.1:(\d+)) ", self.said[len(before) :]))
-        assert isinstance(found, re.Match), f"the guestbook did not start: {self.said}"
+        found = eventually(lambda: self._ended() or re.search(r"(http://127\.0\.0\.1:(\d+)) ", self.output[len(before) :]))
+        assert isinstance(found, re.Match), f"the guestbook did not start: {self.output}"
         self.url, self._port = found[1], found[2]
 
     @property
-    def said(self) -> str:
-        return self._said.read_text() if self._said.exists() else ""
+    def output(self) -> str:
+        return self._output_file.read_text() if self._output_file.exists() else ""
 
-    def has_said(self, text: str) -> None:
-        eventually(lambda: text in self.said or self._ended())
-        assert text in self.said
+    def wait_for_output(self, text: str) -> None:
+        eventually(lambda: text in self.output or self._ended())
+        assert text in self.output
 
     def kill(self) -> None:
-        """End it without a word to anyone."""
+        """Kill the process without a graceful shutdown."""
         assert self._process is not None
         self._process.kill()
         self._process.wait(30)
@@ -78,7 +78,7 @@ class Guestbook:
                 self._process.wait(30)
             except subprocess.TimeoutExpired:
                 self.kill()
-        print(f"-- the guestbook\n{self.said}")  # shown where a test fails
+        print(f"-- the guestbook\n{self.output}")  # shown where a test fails
 
     def _ended(self) -> bool:
         return self._process is None or self._process.poll() is not None
@@ -145,12 +145,12 @@ def confirm(page: Page, letter: EmailMessage, password: str = PASSWORD) -> None:
 
 
 def sign_in(page: Page, url: str, address: str, password: str = PASSWORD) -> None:
-    """Try to. What comes of it is for the caller to tell."""
+    """Submit the sign-in form. The caller checks the outcome."""
     page.goto(f"{url}/sign-in")
-    say_who(page, address, password)
+    submit_sign_in(page, address, password)
 
 
-def say_who(page: Page, address: str, password: str) -> None:
+def submit_sign_in(page: Page, address: str, password: str) -> None:
     page.get_by_label("Mail address").fill(address)
     page.get_by_label("Password").fill(password)
     page.get_by_role("button", name="Sign in").click()

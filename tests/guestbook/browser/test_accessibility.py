@@ -1,4 +1,4 @@
-"""Whether everybody can use the guestbook's pages: as axe-core judges, on a small screen, and without a mouse."""
+"""Accessibility of the guestbook's pages: under axe-core, on a small screen, and without a mouse."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ from guestbook.browser.server import (
     confirm,
     link,
     newcomer,
-    say_who,
     serving,
     sign_in,
     sign_up,
+    submit_sign_in,
 )
 from guestbook.browser.visits import Visits, accessible, faults
 from mail.sinks import sink
@@ -55,7 +55,7 @@ def usable(page: Page, heading: str) -> None:
     assert page.evaluate("document.documentElement.scrollWidth") <= NARROW["width"], f"{page.url} is wider than the screen"
 
 
-def test_the_pages_that_anybody_reaches(page: Page, url: str) -> None:
+def test_the_public_pages_are_accessible(page: Page, url: str) -> None:
     for path, heading in {
         "/": "Guestbook",
         "/sign-up": "Sign up",
@@ -70,7 +70,7 @@ def test_the_pages_that_anybody_reaches(page: Page, url: str) -> None:
         usable(page, heading)
 
 
-def test_a_form_that_reports_what_is_wrong(page: Page, url: str) -> None:
+def test_a_form_with_errors_is_accessible(page: Page, url: str) -> None:
     page.goto(f"{url}/sign-up")
     page.get_by_label("Mail address").fill("nobody")
     page.get_by_role("button", name="Sign up").click()
@@ -78,7 +78,9 @@ def test_a_form_that_reports_what_is_wrong(page: Page, url: str) -> None:
     usable(page, "Sign up")
 
 
-def test_the_pages_of_a_member(page: Page, url: str, served: tuple[Guestbook, Letters], letters: Letters) -> None:
+def test_the_pages_of_a_member_are_accessible(
+    page: Page, url: str, served: tuple[Guestbook, Letters], letters: Letters
+) -> None:
     address = newcomer()
     sign_up(page, url, address, name="W" * 40)
     sign_in(page, url, address)
@@ -96,13 +98,13 @@ def test_the_pages_of_a_member(page: Page, url: str, served: tuple[Guestbook, Le
     expect(page.get_by_role("article")).to_have_count(10)
 
 
-def test_the_pages_that_messages_lead_to(page: Page, url: str, letters: Letters) -> None:
+def test_the_pages_that_mails_link_to_are_accessible(page: Page, url: str, letters: Letters) -> None:
     address = newcomer()
     sign_up(page, url, address)
     ask_for_reset(page, url, address)
     page.goto(f"{url}/sign-in")
     for _ in range(5):
-        say_who(page, address, "a guess that is wrong")
+        submit_sign_in(page, address, "a guess that is wrong")
         expect(page.get_by_label("Password")).to_be_empty()
     usable(page, "Sign in")
     page.goto(link(letters.latest(address, "Your account is locked")))
@@ -111,7 +113,7 @@ def test_the_pages_that_messages_lead_to(page: Page, url: str, letters: Letters)
     usable(page, "Choose another password")
 
 
-def test_the_messages_themselves(visits: Visits, url: str, letters: Letters) -> None:
+def test_the_html_mails_are_accessible(visits: Visits, url: str, letters: Letters) -> None:
     address, page, mail_program = newcomer(), visits.page(), visits.page(viewport=NARROW)
     sign_up(page, url, address)
     ask_for_reset(page, url, address)
@@ -123,7 +125,7 @@ def test_the_messages_themselves(visits: Visits, url: str, letters: Letters) -> 
         assert [fault for fault in faults(mail_program, "light") if not fault.startswith(LANDMARKS)] == []
 
 
-def test_somebody_without_a_mouse_signs_in(page: Page, url: str) -> None:
+def test_signing_in_works_with_the_keyboard_alone(page: Page, url: str) -> None:
     address = newcomer()
     sign_up(page, url, address)
     page.goto(f"{url}/sign-in")
@@ -139,11 +141,11 @@ def test_somebody_without_a_mouse_signs_in(page: Page, url: str) -> None:
     expect(page.get_by_role("status")).to_have_text("Welcome, Ada.")
 
 
-def test_the_outbox_that_shows_messages_where_there_is_no_mail_server(page: Page, tmp_path: Path) -> None:
+def test_the_outbox_page_is_accessible(page: Page, tmp_path: Path) -> None:
     address = newcomer()
     with serving(f"sqlite:///{tmp_path / 'guestbook.db'}", f"file:{tmp_path / 'outbox'}", tmp_path) as guestbook:
         sign_up(page, guestbook.url, address)
-        guestbook.has_said("ran deliver")
+        guestbook.wait_for_output("ran deliver")
         page.get_by_role("link", name="Outbox").click()
         usable(page, "Outbox")
         expect(page.get_by_text(address)).to_be_visible()

@@ -1,4 +1,4 @@
-"""What people do in the guestbook, in a real browser, with real letters."""
+"""The guestbook's user flows in a real browser, with real mail."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ from guestbook.browser.server import (
     confirm,
     link,
     newcomer,
-    say_who,
     serving,
     sign_in,
     sign_out,
     sign_up,
+    submit_sign_in,
 )
 from guestbook.browser.visits import Visits
 from mail.sinks import sink
@@ -67,7 +67,7 @@ def a_member(page: Page, url: str, letters: Letters, name: str = "Ada") -> str:
     return address
 
 
-def test_a_confirmed_user_writes_and_everybody_reads(visits: Visits, url: str, letters: Letters) -> None:
+def test_a_confirmed_user_writes_an_entry_that_anyone_can_read(visits: Visits, url: str, letters: Letters) -> None:
     page, other = visits.page(), visits.page()
     address = newcomer()
     sign_up(page, url, address, name="Ada & Co")
@@ -101,7 +101,7 @@ def test_a_signed_out_user_is_anonymous_until_they_sign_in(page: Page, url: str,
     assert (cookie["httpOnly"], cookie["sameSite"]) == (True, "Lax")
 
 
-def test_nobody_learns_from_the_pages_who_has_an_account(visits: Visits, url: str, letters: Letters) -> None:
+def test_the_pages_do_not_reveal_who_has_an_account(visits: Visits, url: str, letters: Letters) -> None:
     page, stranger = visits.page(), visits.page()
     address, unknown = a_member(page, url, letters), newcomer()
 
@@ -110,12 +110,12 @@ def test_nobody_learns_from_the_pages_who_has_an_account(visits: Visits, url: st
     sign_up(stranger, url, newcomer(), password=OTHER_PASSWORD)
     assert stranger.content() == shown
 
-    answers = []
+    alerts = []
     for tried in (address, unknown):
         sign_in(stranger, url, tried, OTHER_PASSWORD)
-        answers.append(stranger.get_by_role("alert").inner_text())
-    assert answers[0] == answers[1]
-    assert answers[0].startswith(REFUSED)
+        alerts.append(stranger.get_by_role("alert").inner_text())
+    assert alerts[0] == alerts[1]
+    assert alerts[0].startswith(REFUSED)
 
     ask_for_reset(stranger, url, unknown)
     shown = stranger.content()
@@ -162,7 +162,7 @@ def test_wrong_passwords_lock_an_account_until_its_owner_unlocks_it(visits: Visi
     sign_out(page)
     guessing.goto(f"{url}/sign-in")
     for number in range(6):
-        say_who(guessing, address, f"the guess number {number}")
+        submit_sign_in(guessing, address, f"the guess number {number}")
         expect(guessing.get_by_label("Password")).to_be_empty()
         expect(guessing.get_by_role("alert")).to_contain_text(REFUSED)
     sign_in(page, url, address)
@@ -243,7 +243,7 @@ def test_a_double_click_on_the_page_of_a_link_shows_its_success(page: Page, url:
     expect(page.get_by_role("status")).to_have_text("You have another password. Sign in with it.")
 
     for _ in range(TRIES):
-        say_who(page, address, PASSWORD)
+        submit_sign_in(page, address, PASSWORD)
         expect(page.get_by_label("Password")).to_be_empty()
     page.goto(link(letters.latest(address, LOCKED)))
     double_click(page, "Unlock my account")
@@ -276,7 +276,7 @@ def test_a_draft_survives_a_forgotten_password_and_reloads(page: Page, url: str,
     page.goto(link(letters.latest(address, RESET)))
     page.get_by_label("New password").fill(OTHER_PASSWORD)
     page.get_by_role("button", name="Set the password").click()
-    say_who(page, address, OTHER_PASSWORD)
+    submit_sign_in(page, address, OTHER_PASSWORD)
     expect(page.get_by_label("Your entry")).to_have_value(draft)
     page.reload()
     expect(page.get_by_label("Your entry")).to_have_value(draft)

@@ -1,4 +1,4 @@
-"""Letters of the guestbook while the mail server hangs or is down, and when the guestbook itself is killed."""
+"""The guestbook's mail while the mail server hangs or is down, and when the guestbook is killed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from guestbook.browser.server import Guestbook, Letters, confirm, newcomer, sign_up
-from mail.sinks import HANG, free_port, odd, sink
+from mail.sinks import HANG, free_port, scripted_server, sink
 from rota import Rota, State
 from support.patience import PATIENCE
 from support.stores import kinds, ready_database
@@ -43,13 +43,13 @@ def serve(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Serve]:
 def test_sign_up_responds_while_the_mail_server_hangs(serve: Serve, page: Page) -> None:
     first, second = newcomer(), newcomer()
     going_on = threading.Event()
-    with odd(hold=going_on) as server:
+    with scripted_server(hold=going_on) as server:
         guestbook = serve(server.url)
         sign_up(page, guestbook.url, first)
         assert server.holding.acquire(timeout=PATIENCE)
-        # From here on the server keeps the worker waiting for its answer to the first letter.
+        # From here on the server keeps the worker waiting for its reply to the first letter.
         sign_up(page, guestbook.url, second)
-        assert (server.letters, server.open, guestbook.said.count("ran deliver")) == ([], 1, 0)
+        assert (server.letters, server.open, guestbook.output.count("ran deliver")) == ([], 1, 0)
         going_on.set()
         eventually(lambda: len(server.letters) == 2)
         assert [letter.recipients for letter in server.letters] == [(first,), (second,)]
@@ -60,7 +60,7 @@ def test_messages_queued_while_the_mail_server_is_down_go_out_when_it_is_back(se
     address, port = newcomer(), free_port()
     guestbook = serve(f"smtp://127.0.0.1:{port}")
     sign_up(page, guestbook.url, address)
-    guestbook.has_said("failed deliver on attempt 1: ")
+    guestbook.wait_for_output("failed deliver on attempt 1: ")
     with sink(port=port) as server:
         confirm(page, Letters(server).latest(address, CONFIRM))
         assert Letters(server).subjects(address) == [CONFIRM]
@@ -69,13 +69,13 @@ def test_messages_queued_while_the_mail_server_is_down_go_out_when_it_is_back(se
 
 def test_a_guestbook_that_is_killed_loses_no_message(serve: Serve, page: Page) -> None:
     sent, queued = newcomer(), newcomer()
-    with odd({"greeting": HANG}) as silent:
+    with scripted_server({"greeting": HANG}) as silent:
         guestbook = serve(silent.url)
         sign_up(page, guestbook.url, sent)
         eventually(lambda: silent.connections == 1)  # the worker is in the midst of sending the first letter
         sign_up(page, guestbook.url, queued)
         guestbook.kill()
-    let_the_lease_run_out(guestbook.database)
+    expire_the_lease(guestbook.database)
     with sink() as server:
         letters = Letters(server)
         guestbook.mail = server.url()
@@ -87,7 +87,7 @@ def test_a_guestbook_that_is_killed_loses_no_message(serve: Serve, page: Page) -
         guestbook.close()
 
 
-def let_the_lease_run_out(database: str) -> None:
+def expire_the_lease(database: str) -> None:
     """What a worker had in hand is taken back as it will be in a minute."""
     with Rota(database, clock=lambda: datetime.now(UTC) + timedelta(minutes=2)) as app:
         app.run_one(queues=["none"])

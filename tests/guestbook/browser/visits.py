@@ -1,4 +1,4 @@
-"""Visitors of a site: their pages, what these complain of, and what they show."""
+"""Browser sessions for a site: their pages, the errors that these report, and their content."""
 
 from __future__ import annotations
 
@@ -28,9 +28,9 @@ _NO_COMPLAINTS = tuple(
 class Visits:
     """Pages that a test looks at, each of a visitor of its own.
 
-    What a page's console calls an error, such as a style that a policy forbids or a script that raises, is in `complaints`, for
-    which the test fails in the end. That an answer is no success is not, nor that a server has gone while a page loads: it is
-    for the test to tell whether that is right.
+    Console errors, such as a style that a policy forbids or a script that raises, are collected in `complaints` and fail the
+    test at its end. Error responses, and a server that stops while a page loads, are not collected: the test decides whether
+    those are expected.
     """
 
     def __init__(self, browser: Browser) -> None:
@@ -42,22 +42,22 @@ class Visits:
         """A page of a new visitor; `options` are of Playwright's `new_context`."""
         page = self._browser.new_context(**{"reduced_motion": "reduce", **options}).new_page()
         page.set_default_timeout(PATIENCE * 1000)
-        page.on("console", self._hear)
+        page.on("console", self._on_console_message)
         page.on("pageerror", lambda error: self.complaints.append(f"{page.url}: {error}"))
         self._pages.append(page)
         return page
 
     def seen(self, picture: Callable[[int], Path]) -> list[str]:
-        """What each page shows, in words, after a picture of it was written where that is told."""
+        """Describe what each page shows, and save its screenshot at `picture(number)`."""
         return [_seen(page, picture(number)) for number, page in enumerate(self._pages, 1)]
 
     def close(self) -> None:
         for page in self._pages:
             page.context.close()
 
-    def _hear(self, said: ConsoleMessage) -> None:
-        if said.type == "error" and not said.text.startswith(_NO_COMPLAINTS):
-            self.complaints.append(f"{said.location.get('url', '')}: {said.text}")
+    def _on_console_message(self, console_message: ConsoleMessage) -> None:
+        if console_message.type == "error" and not console_message.text.startswith(_NO_COMPLAINTS):
+            self.complaints.append(f"{console_message.location.get('url', '')}: {console_message.text}")
 
 
 def accessible(page: Page) -> None:

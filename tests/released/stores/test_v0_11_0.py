@@ -1,4 +1,4 @@
-"""Each store that 0.11.0 wrote opens whole, with a step's retry and an error that quotes a secret."""
+"""Each store that 0.11.0 wrote opens intact, with a step's retry and an error that quotes a secret."""
 
 import pytest
 from werkzeug.test import Client
@@ -25,7 +25,7 @@ def opened(request, tmp_path):
 
 
 @pytest.mark.slow(unless="sqlite")
-def test_every_job_goes_on_where_it_was(opened):
+def test_every_stored_job_resumes_and_finishes(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")

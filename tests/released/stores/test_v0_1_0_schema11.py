@@ -1,4 +1,4 @@
-"""Each store that 0.1.0 (schema 11) wrote opens whole, and its jobs run."""
+"""Each store that 0.1.0 (schema 11) wrote opens intact, and its jobs run."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def program(kind: str, request: pytest.FixtureRequest, tmp_path: Path) -> Iterat
             yield program
 
 
-def test_the_store_opens_whole_with_its_keys_pauses_and_overrides(program: Program, kind: str, ids: dict[str, str]) -> None:
+def test_the_store_keeps_its_jobs_keys_pauses_and_overrides(program: Program, kind: str, ids: dict[str, str]) -> None:
     assert {program.app.get(id).status for id in ids.values()} == set(State)
     assert differences(recorded(f"{kind}-contents", RELEASE)["contents"], program.contents()) == []
     assert program.app.get(ids["succeeded"]).result() == {"text": "done", "tenant": None}

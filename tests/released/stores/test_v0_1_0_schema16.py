@@ -1,4 +1,4 @@
-"""Each store that 0.1.0 (schema 16) wrote opens whole, and its half-done workflows finish."""
+"""Each store that 0.1.0 (schema 16) wrote opens intact, and its half-done workflows finish."""
 
 import pytest
 
@@ -24,7 +24,7 @@ def program(kind, request, tmp_path):
             yield program
 
 
-def test_the_store_opens_whole_and_every_workflow_goes_on(program, kind):
+def test_the_store_keeps_its_contents_and_every_workflow_finishes(program, kind):
     assert differences(recorded(f"{kind}-contents", RELEASE)["contents"], program.contents()) == []
     jobs = {label: program.app.get(id) for label, id in recorded(f"{kind}-contents", RELEASE)["ids"].items()}
     assert program.square.using(key="index", delay=300, replace=True).enqueue(15) == jobs["debounced"]

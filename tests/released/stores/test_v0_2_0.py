@@ -1,4 +1,4 @@
-"""Each store that 0.2.0 wrote opens whole, with its lost attempts and the digests of its steps."""
+"""Each store that 0.2.0 wrote opens intact, with its lost attempts and the digests of its steps."""
 
 from decimal import Decimal
 
@@ -24,7 +24,7 @@ def opened(request, tmp_path):
         yield program, {name: app.get(id) for name, id in stored["ids"].items()}
 
 
-def test_every_job_goes_on_with_its_steps_and_lost_attempts(opened):
+def test_every_stored_job_resumes_with_its_steps_and_lost_attempts(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")
@@ -39,7 +39,7 @@ def test_every_job_goes_on_with_its_steps_and_lost_attempts(opened):
     assert (claimed.id, claimed.attempt, claimed.losses) == (jobs["crash"].id, 3, 2)
 
 
-def test_the_arguments_of_its_values_and_errors_are_still_compared(opened):
+def test_the_arguments_of_stored_steps_are_still_compared(opened):
     program, jobs = opened
     approved, program.amount = program.amount, Decimal(900)
     program.app.drain(queues=["strict"])

@@ -1,4 +1,4 @@
-"""Each store that 0.2.0.dev0 (schema 25) wrote opens whole, and its waiting jobs resume without repeating a step."""
+"""Each store that 0.2.0.dev0 (schema 25) wrote opens intact, and its waiting jobs resume without repeating a step."""
 
 import pytest
 
@@ -12,7 +12,7 @@ RELEASE = "0.2.0.dev0-schema25"
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
-def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
+def test_every_stored_job_resumes_without_repeating_a_step(kind, request, tmp_path):
     stored = recorded(f"{kind}-contents", RELEASE)
     with loaded(kind, request, tmp_path, RELEASE) as url, (program := Program(url, tmp_path, digest_queue="moved")).app as app:
         assert differences(stored["contents"], program.contents()) == []

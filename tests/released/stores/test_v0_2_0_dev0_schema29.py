@@ -1,4 +1,4 @@
-"""Each store that 0.2.0.dev0 (schema 29) wrote opens whole, with its batches, logs and audit records."""
+"""Each store that 0.2.0.dev0 (schema 29) wrote opens intact, with its batches, logs and audit records."""
 
 import pytest
 
@@ -21,7 +21,7 @@ def opened(request, tmp_path):
         yield program, {name: app.get(id) for name, id in stored["ids"].items()}
 
 
-def test_every_job_with_steps_goes_on_where_it_was(opened):
+def test_every_stored_job_with_steps_resumes_and_finishes(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")

@@ -1,4 +1,4 @@
-"""Each store that 0.3.0 wrote opens whole, with its versions, messages, keys, sizes and schedules."""
+"""Each store that 0.3.0 wrote opens intact, with its versions, messages, keys, sizes and schedules."""
 
 from datetime import UTC, datetime
 
@@ -25,7 +25,7 @@ def opened(request, tmp_path):
         yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-def test_every_job_goes_on_with_its_steps_its_cause_and_its_split_batch(opened):
+def test_every_stored_job_resumes_with_its_steps_its_cause_and_its_split_batch(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")
@@ -78,5 +78,8 @@ def test_schedules_keep_their_bounds_zones_and_keys(opened):
         program.app.drain(queues=["shows"])
         return program.effects[:]
 
-    assert [runs_at(1, day, 20) for day in (5, 6, 7, 8)] == [["once"], ["bounded"], ["bounded"], []]
-    assert [runs_at(3, 28, 12), runs_at(3, 29, 11)] == [["zoned"], ["zoned"]]  # Berlin's clocks go forward in between
+    assert [runs_at(month=1, day=day, hour=20) for day in (5, 6, 7, 8)] == [["once"], ["bounded"], ["bounded"], []]
+    assert [runs_at(month=3, day=28, hour=12), runs_at(month=3, day=29, hour=11)] == [
+        ["zoned"],
+        ["zoned"],
+    ]  # Berlin's clocks go forward in between

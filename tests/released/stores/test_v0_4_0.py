@@ -1,4 +1,4 @@
-"""Each store that 0.4.0 wrote opens whole, with its messages to keys, arrivals and requests."""
+"""Each store that 0.4.0 wrote opens intact, with its messages to keys, arrivals and requests."""
 
 import pytest
 
@@ -15,7 +15,7 @@ RELEASE = "0.4.0"
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
-def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
+def test_every_stored_job_resumes_and_finishes(kind, request, tmp_path):
     stored = recorded(f"{kind}-contents", RELEASE)
     with loaded(kind, request, tmp_path, RELEASE) as url, (program := Program(url, tmp_path, version=3)).app as app:
         assert differences(stored["contents"], program.contents()) == []

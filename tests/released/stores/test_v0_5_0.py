@@ -1,4 +1,4 @@
-"""Each store that 0.5.0 wrote opens whole, with its tasks' declared options and its jobs' owners."""
+"""Each store that 0.5.0 wrote opens intact, with its tasks' declared options and its jobs' owners."""
 
 import pytest
 
@@ -15,7 +15,7 @@ MINUTE = 60_000_000
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres", "redis"])
-def test_every_job_goes_on_where_it_was(kind, request, tmp_path):
+def test_every_stored_job_resumes_and_finishes(kind, request, tmp_path):
     stored = recorded(f"{kind}-contents", RELEASE)
     ids = stored["ids"]
     with loaded(kind, request, tmp_path, RELEASE) as url, (program := Program(url, tmp_path, version=3)).app as app:

@@ -1,4 +1,4 @@
-"""Each store that 0.6.0 wrote opens whole, with its superseded jobs, throttled attempts and inherited keys."""
+"""Each store that 0.6.0 wrote opens intact, with its superseded jobs, throttled attempts and inherited keys."""
 
 import pytest
 
@@ -25,7 +25,7 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-def test_every_job_and_schedule_goes_on_where_it_was(opened):
+def test_every_stored_job_and_schedule_resumes(opened):
     program, jobs = opened
     assert [attempt.cause for attempt in program.app.store.attempts(jobs["throttled"].id)] == ["throttled"]
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):

@@ -1,4 +1,4 @@
-"""Each store that 0.7.0 wrote opens whole, with its apps' retentions, its tenants and the keys of its debounced jobs."""
+"""Each store that 0.7.0 wrote opens intact, with its apps' retentions, its tenants and the keys of its debounced jobs."""
 
 import pytest
 
@@ -28,7 +28,7 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-def test_every_job_goes_on_where_it_was(opened):
+def test_every_stored_job_resumes_and_finishes(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
         jobs[name].signal(signal, "yes")

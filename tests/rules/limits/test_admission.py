@@ -1,4 +1,4 @@
-"""Who may start: the table of vectors, and what holds of every sequence of starts, ends, changes and moves of the clock."""
+"""Admission under limits: the table of cases, and the invariants of any sequence of starts, ends, changes and clock moves."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def usage_before(vector: Vector) -> dict[Partition, Usage]:
     return found
 
 
-def answer(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
+def decide(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
     """What the rule decides, and each instance as it is afterwards."""
     before = usage_before(vector)
     candidates = [Candidate(job.id, vector.partitions(job)) for job in vector.promised]
@@ -53,8 +53,8 @@ def answer(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
 
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-def test_the_rule_matches_the_table(vector: Vector) -> None:
-    sizes, (admission, after) = vector.sizes, answer(vector)
+def test_admit_matches_the_table_of_limit_cases(vector: Vector) -> None:
+    sizes, (admission, after) = vector.sizes, decide(vector)
     assert admission.admitted == list(vector.admitted)
     assert {held.id: (f"{held.by}", _offset(held.until)) for held in admission.held} == vector.held
     assert _offset(admission.again_at) == vector.again_at
@@ -72,7 +72,7 @@ def _offset(moment: Micros | None) -> Micros | None:
     return None if moment is None else moment - NOW
 
 
-def test_every_vector_has_a_name_of_its_own() -> None:
+def test_every_limit_case_has_a_unique_name() -> None:
     assert len({vector.name for vector in VECTORS}) == len(VECTORS) >= 40
 
 
@@ -104,20 +104,20 @@ def applying(candidate: Candidate, sizes: Mapping[str, Size]) -> list[Partition]
     return [instance for instance in candidate.instances if instance.limit in sizes]
 
 
-def has_room(size: Size, used: Usage, now: Micros) -> bool:
+def has_capacity(size: Size, used: Usage, now: Micros) -> bool:
     return opens_at(size, used, now) == now
 
 
 @pytest.mark.slow
 @given(situations)
 def test_a_held_job_is_explained_by_its_first_full_limit(situation: dict[str, Any]) -> None:
-    """As it is at that moment: what was let in before counts, and nothing after, which is the same where it is full."""
+    """As it is at that moment: what was admitted before counts, and nothing after, which is the same where it is full."""
     sizes, now = situation["sizes"], situation["now"]
     admission = admit(**situation)
     used = dict(situation["usage"])
     for candidate, decision in zip(situation["candidates"], admission.decisions, strict=False):
         needed = applying(candidate, sizes)
-        full = [instance for instance in needed if not has_room(sizes[instance.limit], used.get(instance, Usage()), now)]
+        full = [instance for instance in needed if not has_capacity(sizes[instance.limit], used.get(instance, Usage()), now)]
         match decision:
             case Admitted():
                 assert not full
@@ -127,7 +127,7 @@ def test_a_held_job_is_explained_by_its_first_full_limit(situation: dict[str, An
             case Held():
                 assert decision.by == full[0]
                 at_end = used | dict(admission.usage)
-                assert not has_room(sizes[decision.by.limit], at_end.get(decision.by, Usage()), now)
+                assert not has_capacity(sizes[decision.by.limit], at_end.get(decision.by, Usage()), now)
     assert used == situation["usage"] | dict(admission.usage)
 
 
@@ -144,13 +144,13 @@ def test_every_job_is_decided_until_the_slots_are_taken(situation: dict[str, Any
 
 @pytest.mark.slow
 @given(situations)
-def test_no_job_overtakes_one_that_needs_the_same_or_less(situation: dict[str, Any]) -> None:
+def test_no_later_job_is_admitted_to_a_partition_that_holds_an_earlier_job(situation: dict[str, Any]) -> None:
     sizes = situation["sizes"]
     admission = admit(**situation)
     needs = {candidate.id: set(applying(candidate, sizes)) for candidate in situation["candidates"]}
-    for place, held in enumerate(admission.decisions):
+    for position, held in enumerate(admission.decisions):
         if isinstance(held, Held):
-            for later in admission.decisions[place:]:
+            for later in admission.decisions[position:]:
                 assert isinstance(later, Held) or held.by not in needs[later.id]
 
 
@@ -167,8 +167,8 @@ def test_a_permit_is_free_at_the_reported_time_and_not_before(situation: dict[st
             assert used.running >= size.most
         else:
             assert held.until > situation["now"]
-            assert has_room(size, used, held.until)
-            assert not has_room(size, used, held.until - 1)
+            assert has_capacity(size, used, held.until)
+            assert not has_capacity(size, used, held.until - 1)
             assert admission.again_at is not None
             assert admission.again_at <= held.until
 
@@ -267,13 +267,13 @@ def check_bounds(world: Deployment, admission: Admission) -> None:
 
 @pytest.mark.slow
 @given(sizes, steps)
-def test_no_sequence_of_starts_and_ends_breaks_a_bound(sizes: dict[str, Size], steps: list[tuple[str, Any]]) -> None:
+def test_no_sequence_of_starts_and_ends_exceeds_a_limit(sizes: dict[str, Size], steps: list[tuple[str, Any]]) -> None:
     after_steps(sizes, steps)
 
 
 @pytest.mark.slow
 @given(sizes, sizes, steps, steps)
-def test_nobody_is_let_in_beyond_a_limit_that_was_changed(
+def test_no_job_is_admitted_beyond_a_changed_limit(
     sizes: dict[str, Size], others: dict[str, Size], steps: list[tuple[str, Any]], more: list[tuple[str, Any]]
 ) -> None:
     world = after_steps(sizes, steps)
@@ -295,14 +295,16 @@ def test_nobody_is_let_in_beyond_a_limit_that_was_changed(
 
 @pytest.mark.slow
 @given(sizes, steps)
-def test_all_jobs_start_in_the_end_without_a_needless_claim(sizes: dict[str, Size], steps: list[tuple[str, Any]]) -> None:
-    """Liveness: a worker that claims again when a job ends, and at the moment told, drains what waits."""
+def test_every_job_starts_eventually_if_claims_come_at_job_ends_and_at_the_reported_times(
+    sizes: dict[str, Size], steps: list[tuple[str, Any]]
+) -> None:
+    """Liveness: a worker that claims again when a job ends, and at the reported time, drains what waits."""
     world = after_steps(sizes, steps)
     for _ in range(3 * len(world.waiting) + 10):
         admission = world.claim(MANY)
         if not world.waiting:
             return
-        assert world.running or admission.again_at is not None, "jobs wait, and nothing will ever make room"
+        assert world.running or admission.again_at is not None, "jobs wait, and nothing will ever free a permit"
         if world.running:
             while world.running:
                 world.end(0)
@@ -320,7 +322,7 @@ def test_two_starts_in_a_row_are_an_interval_apart_whichever_way_the_clock_moves
     partner, now, usage, starts = Partition("r"), NOW, dict[Partition, Usage](), list[Micros]()
     for way in ways:
         now += way * data.draw(st.sampled_from((1, rate.interval - 1, rate.interval, 2 * MINUTE, 2 * HOUR)))
-        admission = admit([Candidate("job", (partner,))], {"r": rate}, usage, now, 1)
+        admission = admit([Candidate("job", (partner,))], {"r": rate}, usage=usage, now=now, slots=1)
         usage |= admission.usage
         starts += [now] if admission.admitted else []
     assert all(abs(one - other) >= rate.interval for one, other in pairwise(starts))
@@ -357,7 +359,7 @@ class Counting(dict[Partition, Usage]):
 
 
 @pytest.mark.parametrize("jobs", [10, 1_000])
-def test_the_work_grows_with_the_jobs_and_their_limits_alone(jobs: int) -> None:
+def test_the_cost_of_admit_depends_only_on_the_jobs_and_their_limits(jobs: int) -> None:
     needed = tuple(Partition(limit) for limit in LIMITS)
     usage = Counting({Partition(f"other {number}"): Usage() for number in range(10_000)})
     sizes: dict[str, Size] = dict.fromkeys(LIMITS, Concurrency(jobs // 2))
@@ -387,20 +389,22 @@ def test_a_worker_polls_as_often_as_its_shortest_interval(
     assert poll_interval(poll, sizes, least) == expected
 
 
-def test_the_floor_is_fifty_milliseconds() -> None:
+def test_the_minimum_poll_interval_is_fifty_milliseconds() -> None:
     assert MIN_POLL_INTERVAL == SECOND // 20
 
 
-def test_a_start_under_a_concurrency_limit_is_its_last_start() -> None:
+def test_a_start_under_a_concurrency_limit_is_recorded_as_the_last_start_of_its_partition() -> None:
     partner = Partition("partner")
-    assert admit([Candidate("a", (partner,))], {"partner": Concurrency(2)}, {}, NOW, 1).usage == {partner: Usage(1, NOW)}
+    assert admit([Candidate("a", (partner,))], {"partner": Concurrency(2)}, usage={}, now=NOW, slots=1).usage == {
+        partner: Usage(1, NOW)
+    }
 
 
 def test_a_job_that_a_quota_holds_for_the_sake_of_a_faster_rate_is_not_overtaken() -> None:
     fast, quota = Partition("fast"), Partition("quota")
     sizes = {"fast": Rate(1_000, SECOND), "quota": Rate(100, SECOND, has_costs=True)}
     jobs = [Candidate("first", (fast, quota)), Candidate("second", (quota,))]
-    admission = admit(jobs, sizes, {quota: Usage(started_at=NOW)}, NOW, 2, starts=2)
+    admission = admit(jobs, sizes, usage={quota: Usage(started_at=NOW)}, now=NOW, slots=2, starts=2)
     assert [(held.id, held.by) for held in admission.held] == [("first", quota), ("second", quota)]
 
 

@@ -1,4 +1,4 @@
-"""Under which partitions a job falls: keys, what they are called with, and their one text."""
+"""The partitions of a job: key functions, the arguments that they get, and the canonical text of a key."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ class Named(str):
         ([1, [2.0]], "[1,[2]]"),
     ],
 )
-def test_a_key_is_written_in_one_way(value: object, text: str) -> None:
+def test_a_key_has_one_canonical_text(value: object, text: str) -> None:
     assert key_text(value).startswith(text) if text.endswith("…") else key_text(value) == text
 
 
@@ -73,7 +73,7 @@ keys = st.recursive(scalars, lambda inner: st.lists(inner, max_size=3).map(tuple
 
 @pytest.mark.slow
 @given(keys, keys)
-def test_keys_have_one_text_if_they_are_equal_and_only_then(one: object, other: object) -> None:
+def test_keys_have_the_same_text_if_and_only_if_they_are_equal(one: object, other: object) -> None:
     assert (key_text(one) == key_text(other)) == (_typed(one) == _typed(other))
 
 
@@ -84,7 +84,7 @@ def _typed(value: object) -> object:
 
 @pytest.mark.slow
 @given(st.text(min_size=150) | st.integers(10**190, 10**210))
-def test_a_long_key_is_cut_to_what_an_index_holds_and_stays_its_own(value: Any) -> None:
+def test_a_long_key_is_truncated_to_the_index_limit_and_stays_distinct(value: Any) -> None:
     assert len(key_text(value)) <= KEY_LIMIT
     assert key_text("x" * 1_000 + f"{value}") != key_text("x" * 1_000 + f"{value}y")
 
@@ -109,7 +109,7 @@ def test_arguments_that_do_not_fit_have_no_key() -> None:
         bind_arguments(signature(tenant), (1, 2), {})
 
 
-def test_a_limit_without_a_key_has_one_instance_whatever_the_arguments() -> None:
+def test_a_limit_without_a_key_has_one_partition_whatever_the_arguments() -> None:
     limits = limits_of("t", [Limit(2, key=tenant), 20], Limit("1/s", name="partner"))
     assert [f"{instance}" for instance in partitions_of(limits, {"tenant_id": "acme"})] == [
         'concurrency of t by tenant_id ["acme"]',
@@ -159,7 +159,7 @@ loop: list[object] = []
 loop.append(loop)
 
 
-def test_instances_sort_so_that_locks_are_taken_in_one_order() -> None:
+def test_partitions_sort_so_that_locks_are_taken_in_one_order() -> None:
     ones = [Partition("b"), Partition("a", "2"), Partition("a"), Partition("a", "1")]
     assert [f"{instance}" for instance in sorted(ones)] == ["a", "a [1]", "a [2]", "b"]
 
@@ -169,7 +169,7 @@ def test_instances_sort_so_that_locks_are_taken_in_one_order() -> None:
     [lambda: ..., lambda a, b: ..., lambda a, b=2, *, c=3: ..., lambda a, *, c: ..., lambda a, /, b=2, *more, **rest: ...],
     ids=["none", "required", "defaults", "keyword-only", "variadic"],
 )
-def test_the_shortcut_binds_and_refuses_like_the_signature(function) -> None:
+def test_argument_binder_binds_and_refuses_like_bind_arguments(function) -> None:
     def outcome(bind, *call):
         try:
             return list(bind(*call).items())

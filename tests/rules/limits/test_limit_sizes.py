@@ -1,4 +1,4 @@
-"""What users write for the sizes of limits: rates, and how many jobs run at once."""
+"""Parsing the sizes of limits: rates and concurrency."""
 
 from __future__ import annotations
 
@@ -114,7 +114,7 @@ def test_an_invalid_rate_is_refused_with_examples(given: Any) -> None:
         ("1/999999999999999d", r"longer than a century"),
     ],
 )
-def test_a_rate_that_cannot_be_kept_is_refused_with_its_reason(given: Any, words: str) -> None:
+def test_a_rate_without_a_period_or_out_of_range_is_refused_with_the_reason(given: Any, words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         read_rate(given)
 
@@ -137,7 +137,7 @@ def test_no_window_of_a_period_holds_more_starts_than_asked_for(text: str) -> No
 
 @pytest.mark.slow
 @given(st.builds(Concurrency, st.integers(1, 2_147_483_647)) | rates.map(read_rate))
-def test_a_size_may_be_kept_as_its_text(size: Size) -> None:
+def test_a_size_round_trips_through_its_text(size: Size) -> None:
     assert read_size(f"{size}") == size
 
 

@@ -139,7 +139,7 @@ def test_an_invalid_limit_is_refused_when_it_is_created(make: Any, words: str) -
         make()
 
 
-def test_a_key_that_asks_for_an_argument_which_is_not_there_is_refused() -> None:
+def test_a_key_function_that_names_an_unknown_argument_is_refused() -> None:
     def mail(order_id: int, note: str = "") -> None: ...
 
     words = r"its key asks for 'tenant_id', which is not an argument of task t: it has order_id, note"
@@ -189,7 +189,7 @@ def test_tasks_that_disagree_on_a_limit_are_refused(one: Any, other: Any, words:
         check_consistent([shared("a", **one), shared("b", **other)])
 
 
-def test_the_size_in_force_is_the_one_set_at_run_time_if_it_is_of_the_same_kind() -> None:
+def test_an_override_applies_only_to_a_limit_of_the_same_kind() -> None:
     limits = limits_of("t", 2, ["10/s", "1000/day"])
     overrides: dict[str, Size] = {"concurrency of t": Concurrency(7), "rate of t": Concurrency(1), "gone": Concurrency(1)}
     assert effective_sizes(limits, overrides) == {
@@ -205,4 +205,4 @@ def test_the_size_in_force_is_the_one_set_at_run_time_if_it_is_of_the_same_kind(
     ids=["any keyword", "no signature", "optional by position"],
 )
 def test_a_key_gets_all_arguments_unless_it_names_those_that_it_takes(key: Any, names: set[str] | None) -> None:
-    assert key_arguments("its key", key, "t", None) == names
+    assert key_arguments("its key", key, task="t", signature=None) == names

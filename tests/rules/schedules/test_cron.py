@@ -1,4 +1,4 @@
-"""Which moments an expression names, also where clocks are changed, and which expressions are refused."""
+"""The run times of cron expressions, also across daylight saving changes, and the expressions that are refused."""
 
 from __future__ import annotations
 
@@ -33,11 +33,11 @@ CHANGES = {
     "a step beyond its field": ("*/90 * * * *", "UTC", "2030-01-01T00:00", "01 01:00+0000, 01 02:00+0000"),
     "the last day": ("0 0 L * *", "UTC", "2030-01-01T00:00", "31 00:00+0000, 28 00:00+0000"),
 }
-"""An expression, its zone, a moment in UTC, and the next two firings by day and time."""
+"""An expression, its zone, a moment in UTC, and the next two runs by day and time."""
 
 
 @pytest.mark.parametrize("case", CHANGES)
-def test_scheduled_runs_go_by_the_calendar_of_their_zone(case: str) -> None:
+def test_scheduled_runs_follow_the_calendar_of_their_time_zone(case: str) -> None:
     expression, zone, after, expected = CHANGES[case]
     cron = Cron(expression, zone=zone)
     first, second = cron.upcoming(datetime.fromisoformat(after).replace(tzinfo=UTC), 2)
@@ -75,7 +75,7 @@ def test_upcoming_needs_a_count(count: Any) -> None:
         Cron("@daily").upcoming("2030-01-01T00:00Z", count)
 
 
-def test_localtime_is_refused_alike_where_the_zone_database_lacks_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_localtime_is_refused_even_if_the_zone_database_lacks_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("zoneinfo.available_timezones", lambda: {"build/etc/localtime"})
     with pytest.raises(ConfigError, match="can differ between workers"):
         Cron("@daily", zone="localtime")

@@ -1,4 +1,4 @@
-"""Which firings are made and which missed, and when another expression comes into force."""
+"""Which scheduled runs are enqueued or missed, and when a changed expression takes effect."""
 
 from __future__ import annotations
 
@@ -15,11 +15,11 @@ MINUTE = 60 * SECOND
 HOUR = 60 * MINUTE
 DAY = 24 * HOUR
 THREE = Cron("0 3 * * *")
-ROW = new_schedule("t", THREE, "old", 0)
+ROW = new_schedule("t", THREE, worker="old", now=0)
 
 
 def worked(cron: Cron, row: ScheduleRow, *moments: Micros, alive: tuple[str, ...] = ()) -> tuple[list[Micros], ScheduleRow]:
-    """The firings that a worker makes which looks at these moments, and the row that it leaves."""
+    """Return the runs that a worker enqueues if it polls at these times, and the resulting row."""
     made = []
     for now in moments:
         while step := advance("t", cron, row, "new", alive, now):
@@ -38,7 +38,7 @@ def test_polls_around_a_scheduled_run_enqueue_it_once() -> None:
 
 def test_polls_that_are_late_by_seconds_lose_no_scheduled_run_and_shift_none() -> None:
     cron = Cron("*/2 * * * * *")
-    made, row = worked(cron, new_schedule("t", cron, "w", 0), *range(0, 10 * MINUTE, 7_300_001), 10 * MINUTE)
+    made, row = worked(cron, new_schedule("t", cron, worker="w", now=0), *range(0, 10 * MINUTE, 7_300_001), 10 * MINUTE)
     assert (made, row.missed) == (list(range(2 * SECOND, 10 * MINUTE + 1, 2 * SECOND)), 0)
 
 
@@ -57,11 +57,11 @@ def test_polls_that_are_late_by_seconds_lose_no_scheduled_run_and_shift_none() -
         (Cron("* * * * * *"), 999 * DAY + 1, [999 * DAY], 10_000),
     ],
 )
-def test_after_a_time_without_workers_the_last_scheduled_run_is_made_if_it_is_recent(
+def test_after_downtime_the_last_scheduled_run_is_enqueued_if_it_is_within_catch_up(
     cron: Cron, back: Micros, made: list[Micros], missed: int
 ) -> None:
-    firings, row = worked(cron, new_schedule("t", cron, "w", 0), back)
-    assert (firings, row.missed, row.next_at) == (made, missed, new_schedule("t", cron, "w", back).next_at)
+    runs, row = worked(cron, new_schedule("t", cron, worker="w", now=0), back)
+    assert (runs, row.missed, row.next_at) == (made, missed, new_schedule("t", cron, worker="w", now=back).next_at)
 
 
 def test_all_workers_follow_the_stored_expression_while_its_worker_is_alive() -> None:
@@ -78,21 +78,21 @@ def test_a_new_expression_does_not_catch_up_on_earlier_times() -> None:
 def test_overdue_runs_of_the_old_expression_are_enqueued_or_counted_first(
     back: Micros, made: list[Micros], missed: int
 ) -> None:
-    firings, row = worked(Cron("0 2 * * *"), ROW, back)
-    assert (firings, row.missed, row.next_at) == (made, missed, DAY + 2 * HOUR)
+    runs, row = worked(Cron("0 2 * * *"), ROW, back)
+    assert (runs, row.missed, row.next_at) == (made, missed, DAY + 2 * HOUR)
 
 
-def test_another_zone_is_a_change() -> None:
+def test_a_changed_time_zone_moves_the_next_run() -> None:
     assert worked(Cron("0 3 * * *", zone="Asia/Tokyo"), ROW, 1)[1].next_at == 18 * HOUR
 
 
-def test_a_scheduled_run_of_both_expressions_is_made_once_whenever_they_change() -> None:
+def test_a_run_that_the_old_and_new_expression_share_is_enqueued_once() -> None:
     both = Cron("0 3,15 * * *")
     assert worked(both, ROW, 3 * HOUR + SECOND)[0] == [3 * HOUR]
     assert worked(both, worked(THREE, ROW, 3 * HOUR)[1], 3 * HOUR - 1, 3 * HOUR)[0] == []
 
 
-def test_a_clock_that_was_far_in_the_future_is_not_waited_for() -> None:
+def test_a_schedule_recovers_from_a_clock_that_was_far_in_the_future() -> None:
     assert worked(THREE, ROW, 365 * DAY, HOUR, 3 * HOUR)[0] == [3 * HOUR]
 
 

@@ -1,4 +1,4 @@
-"""From a job's saved links to the errors and the order that a replay needs."""
+"""Reading the errors and the order that a replay needs from a job's saved links."""
 
 from __future__ import annotations
 
@@ -76,7 +76,7 @@ def test_a_value_takes_the_position_of_its_forgotten_error() -> None:
     assert (order(found), found.moved, found.with_outcomes("a", TOP)) == ([ended("a", 0), "b"], {"a"}, ["a"])
 
 
-def test_a_forgotten_wait_ends_where_it_ends_anew() -> None:
+def test_a_forgotten_wait_takes_the_position_of_its_new_end() -> None:
     timed_out = mark("a", error=ERROR, waits=True)
     found = read_links(("a", 1), timed_out, ("b", 1), mark(forgotten=[timed_out[0]]), mark("a", 1, waits=True))
     assert order(found) == ["a", "b", ended("a", 0)]

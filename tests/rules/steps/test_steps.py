@@ -1,4 +1,4 @@
-"""Which calls of a gather count as the saved ones, and what a retry from a step forgets."""
+"""Which calls of a gather match the saved ones, and what a retry from a step forgets."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_no_other_argument_of_a_single_call_may_change(value: object) -> None:
         pytest.param([("a", 1), ("b", 2)], [("a", 1, 0), ("b", 2, 0)], None, id="a further argument"),
     ],
 )
-def test_an_argument_may_change_in_every_call_if_the_others_tell_them_apart(old, new, expected) -> None:
+def test_an_argument_may_change_in_every_call_if_the_other_arguments_identify_the_calls(old, new, expected) -> None:
     assert match(old, new) == expected
 
 
@@ -72,14 +72,14 @@ def test_a_restart_keeps_each_signal_that_was_not_rejected() -> None:
     assert kept == ((a, a), (wait_name("a", 1), a), (wait_name("c", 11), c), (wait_name("c", 12), c))
 
 
-def test_a_mark_of_the_run_is_no_step() -> None:
+def test_a_mark_of_the_run_is_not_a_step() -> None:
     marks = links(stored_name("", SEEN))
     assert forgotten(marks, "") == []
     assert "it has none" in str(unknown_step("job", marks, "ship"))
 
 
 @pytest.mark.parametrize(("count", "ending"), [(20, "'19'. A plain"), (21, "'19' and 1 more. A plain")])
-def test_an_unknown_step_lists_twenty_saved_ones(count: int, ending: str) -> None:
+def test_the_error_for_an_unknown_step_lists_up_to_twenty_saved_steps(count: int, ending: str) -> None:
     assert ending in str(unknown_step("job", links(*map(str, range(count))), "ship"))
 
 

@@ -46,7 +46,16 @@ class Parts:
         self.link = Link(kernel, "w", self.store, LEASE, self._call, Counter())
         self.link.weather = Weather(latency=0)
         row = WorkerRow(
-            primitives.worker_id(), "w", "host", 1, ["default"], ["task"], slots, round(LEASE * SECOND), "0", limits=[]
+            primitives.worker_id(),
+            "w",
+            host="host",
+            pid=1,
+            queues=["default"],
+            tasks=["task"],
+            concurrency=slots,
+            lease=round(LEASE * SECOND),
+            version="0",
+            limits=[],
         )
         self.registration = Registration(row)
         self.rejoin()
@@ -85,7 +94,7 @@ class Parts:
         """Store an outcome without the worker's knowledge."""
         assert self.store.finish(attempt.worker, [Completion(attempt.job.id, attempt.job.claim, outcome)], None).counted
 
-    def take_away(self, attempt):
+    def rescue_job(self, attempt):
         self.write(attempt, Released("rescued"))
 
     def commit(self, attempt):
@@ -94,7 +103,16 @@ class Parts:
         self.write(attempt, SUCCEEDED)
 
     def pending_claim(self, size):
-        self.requests.append(PendingRequest([], [], ClaimRequest(self.id, ("default",), size), self.id, 0, 0.0))
+        self.requests.append(
+            PendingRequest(
+                outcomes=[],
+                completions=[],
+                claim=ClaimRequest(self.id, ("default",), size),
+                worker=self.id,
+                notifications=0,
+                sent_at=0.0,
+            )
+        )
 
     def row(self, attempt):
         return self.store.get([attempt.job.id])[0]

@@ -1,4 +1,4 @@
-"""What the bounds of a worker count besides its own claims."""
+"""Which jobs, besides its own claims, count against a worker's queue slots and prefetch."""
 
 from __future__ import annotations
 

@@ -105,7 +105,7 @@ def test_a_job_that_ran_at_most_once_is_never_written_as_released(parts):
 def test_a_cost_is_refunded_only_for_a_job_that_is_released_in_time_and_unstarted(parts, ran, outcome, paid_for, refund):
     worker = parts(function=lambda units=5: None, rate=Limit("10/s", name="api", cost=lambda units: units))
     [attempt] = worker.claim()
-    attempt.reserve(Reservation((("api", ""),), 0.0, 0, {"api": monotonic() + paid_for}))
+    attempt.reserve(Reservation(rates=(("api", ""),), start_by=0.0, misses=0, paid_until={"api": monotonic() + paid_for}))
     if ran:
         attempt.begin()
     assert [charge.units for charge in worker.completer.completion(attempt, outcome).charges] == refund
@@ -152,7 +152,7 @@ def test_a_rolled_back_job_is_written_under_the_worker_id_of_its_claim(parts):
 def test_the_outcome_of_a_later_attempt_is_not_taken_for_that_of_an_earlier_one(parts):
     worker = parts()
     [earlier] = worker.claim()
-    worker.take_away(earlier)
+    worker.rescue_job(earlier)
     [job] = worker.store.claim(ClaimRequest(worker.id, ("default",), 1), None)
     worker.write(Attempt(job, worker.task, worker.id), FAILED)
     worker.completer.resend([(worker.id, [(earlier, FAILED)])])
@@ -174,7 +174,7 @@ def test_a_success_whose_reply_was_lost_is_reported_after_a_manual_retry(parts):
 def test_the_units_that_a_job_reported_are_charged_and_its_permits_freed(parts, outcome):
     worker = parts(function=lambda units=5: None, rate=Limit("10/s", name="api", cost=lambda units: units))
     attempt = Attempt(worker.claim()[0].job, worker.task, worker.id, permits := (("narrow", ""),))
-    attempt.reserve(Reservation((("api", ""),), 0.0, 0, {"api": monotonic() + 1}))
+    attempt.reserve(Reservation(rates=(("api", ""),), start_by=0.0, misses=0, paid_until={"api": monotonic() + 1}))
     attempt.spend("api", 8)
     completion = worker.completer.completion(attempt, outcome)
     assert ([charge.units for charge in completion.charges], completion.permits) == ([3], permits)

@@ -1,4 +1,4 @@
-"""The dispatcher alone: no heartbeat or runner makes up for what it lets through."""
+"""The dispatcher alone, without a heartbeat or a runner that could hide its mistakes."""
 
 import math
 from unittest.mock import Mock
@@ -135,7 +135,7 @@ def test_a_new_channel_makes_a_claim_due(parts):
     assert worker.poller.should_claim
 
 
-def test_it_wakes_for_each_timeout_and_exits_when_every_slot_is_hung(parts):
+def test_the_dispatcher_wakes_for_each_timeout_and_exits_when_every_slot_is_hung(parts):
     worker = parts(timeout=0.2, max_attempts=1)
     attempts = worker.hold(2)
     worker.registration.renewed_at = math.inf
@@ -227,7 +227,7 @@ def test_a_fatal_error_interrupts_the_jobs_at_once_and_releases_them_a_second_la
 
 
 @pytest.mark.parametrize("obstacle", [None, "new id", "claim due"])
-def test_outcomes_share_a_request_with_the_next_claim_only_if_that_can_wait(parts, monkeypatch, obstacle):
+def test_outcomes_are_sent_with_the_next_claim_only_if_that_claim_can_wait(parts, monkeypatch, obstacle):
     worker, post_idle = parts(), Mock()
     [attempt] = worker.hold()
     monkeypatch.setattr(Channel, "post_idle", post_idle, raising=False)

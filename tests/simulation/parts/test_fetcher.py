@@ -19,7 +19,16 @@ def speed_up(worker):
     [attempt] = worker.claim()
     worker.sleep(0.001)
     done = Completion(attempt.job.id, 1, SUCCEEDED)
-    worker.fetcher.observe_completions(PendingRequest([(attempt, SUCCEEDED)] * 100, [done] * 100, None, worker.id, 0, 0.0))
+    worker.fetcher.observe_completions(
+        PendingRequest(
+            outcomes=[(attempt, SUCCEEDED)] * 100,
+            completions=[done] * 100,
+            claim=None,
+            worker=worker.id,
+            notifications=0,
+            sent_at=0.0,
+        )
+    )
 
 
 def test_pending_claims_count_against_the_slots(parts):
@@ -98,7 +107,11 @@ def test_near_a_full_limit_the_permits_of_unwritten_outcomes_count(parts):
     speed_up(worker)
     sent, ended = worker.hold(2)
     worker.slots.end(sent, SUCCEEDED)
-    worker.requests.append(PendingRequest(worker.slots.take_outcomes(), [], None, worker.id, 0, 0.0))
+    worker.requests.append(
+        PendingRequest(
+            outcomes=worker.slots.take_outcomes(), completions=[], claim=None, worker=worker.id, notifications=0, sent_at=0.0
+        )
+    )
     worker.slots.end(ended, SUCCEEDED)
     worker.fetcher.limit_prefetch.observe_admission(admission(reserved=True), 8)
     assert worker.fetcher.claim_size() == 6 - 2

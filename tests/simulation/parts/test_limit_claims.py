@@ -42,7 +42,8 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
     worker = parts(concurrency=1)
     job = worker.claim()[0].job
     Claims(worker).handle_reply(
-        PendingRequest([], [], None, worker.id, 0, 0.0), FinishResult(frozenset(), [job], permits={job.id: permits})
+        PendingRequest(outcomes=[], completions=[], claim=None, worker=worker.id, notifications=0, sent_at=0.0),
+        FinishResult(frozenset(), [job], permits={job.id: permits}),
     )
     released = [(each.permits, type(outcome)) for each, outcome in worker.completer.buffered(worker.id)]
     assert ([each.permits for each in worker.started], released) == (
@@ -54,7 +55,14 @@ def test_a_job_that_is_handed_over_starts_only_with_its_own_permits(parts, permi
 def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
     worker = parts(concurrency=1)
     worker.poller.should_claim = False
-    sent = PendingRequest([], [Completion("id", 1, SUCCEEDED, permits=permits)], None, worker.id, 0, 0.0)
+    sent = PendingRequest(
+        outcomes=[],
+        completions=[Completion("id", 1, SUCCEEDED, permits=permits)],
+        claim=None,
+        worker=worker.id,
+        notifications=0,
+        sent_at=0.0,
+    )
     Claims(worker).handle_reply(sent, FinishResult(frozenset(), []))
     assert worker.poller.should_claim == bool(permits)
 
@@ -62,13 +70,16 @@ def test_a_claim_is_due_when_a_freed_permit_was_not_passed_on(parts, permits):
 def test_a_claim_is_due_when_a_job_has_corrected_its_cost(parts):
     worker = parts(concurrency=1)
     worker.poller.should_claim = False
-    refund = Completion("id", 1, SUCCEEDED, charges=(Charge("tokens", "", -5, 1),))
-    Claims(worker).handle_reply(PendingRequest([], [refund], None, worker.id, 0, 0.0), FinishResult(frozenset(), []))
+    refund = Completion("id", 1, SUCCEEDED, charges=(Charge("tokens", key="", units=-5, span=1),))
+    Claims(worker).handle_reply(
+        PendingRequest(outcomes=[], completions=[refund], claim=None, worker=worker.id, notifications=0, sent_at=0.0),
+        FinishResult(frozenset(), []),
+    )
     assert worker.poller.should_claim
 
 
 @pytest.mark.parametrize("channel", [CHANNEL, object()], ids=["current", "of an earlier release"])
-def test_a_handover_is_asked_only_of_a_channel_that_has_it(parts, channel):
+def test_a_handover_is_requested_only_from_a_channel_that_supports_it(parts, channel):
     worker = parts(concurrency=1)
     claims = Claims(worker, channel)
     worker.completer.add((with_permit(worker), SUCCEEDED))
@@ -146,7 +157,7 @@ def test_jobs_start_only_at_their_reserved_times(parts):
 def missed(worker, count=1):
     attempts = worker.claim(count)
     for attempt in reversed(attempts):
-        attempt.reserve(Reservation((("rate of task", ""),), 0.0, 0, {"rate of task": 0.0}))
+        attempt.reserve(Reservation(rates=(("rate of task", ""),), start_by=0.0, misses=0, paid_until={"rate of task": 0.0}))
         attempt.request_stop(MISSED)
         worker.completer.add((attempt, Released("the worker was shut down")))
     return attempts
@@ -171,7 +182,7 @@ def test_a_job_that_missed_its_start_and_cannot_wait_is_released(parts, obstacle
         case "near expiry":
             attempt.start_by = monotonic() + 0.09
         case "no start time":
-            worker.replies["reserve_starts"] = Reserved({}, 0, {})
+            worker.replies["reserve_starts"] = Reserved(starts={}, now=0, intervals={})
         case "shutdown":
             worker.shutdown.begin(10)
     claims.exchange(CHANNEL, worker.id)
@@ -223,7 +234,7 @@ def test_jobs_without_a_rate_and_of_unknown_tasks_are_not_paced(parts):
     assert [each.job.task for each, _ in worker.completer.buffered(worker.id)] == ["unknown"]
 
 
-def test_a_miss_changes_the_outcome_of_no_other_job(parts):
+def test_a_missed_start_changes_the_outcome_of_no_other_job(parts):
     worker = parts(rate="20/s")
     claims, _, [other] = Claims(worker), missed(worker), worker.claim()
     worker.completer.add((other, SUCCEEDED))
@@ -231,12 +242,12 @@ def test_a_miss_changes_the_outcome_of_no_other_job(parts):
     assert claims.sent[0][0] == [(other, SUCCEEDED)]
 
 
-def test_after_a_miss_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(parts):
+def test_after_a_missed_start_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(parts):
     rates = [Limit("100/s", name=name, burst=50, cost=lambda units: units) for name in ("lapsed", "paid")]
     worker = parts(function=lambda units=5: None, rate=rates)
     claims, [attempt] = Claims(worker), missed(worker)
     paid_until = {"lapsed": monotonic() + 0.5, "paid": monotonic() + 2}
-    attempt.reserve(Reservation((("lapsed", ""), ("paid", "")), 0.0, 0, paid_until))
+    attempt.reserve(Reservation(rates=(("lapsed", ""), ("paid", "")), start_by=0.0, misses=0, paid_until=paid_until))
     claims.exchange(CHANNEL, worker.id)
     assert [(row.name, row.used) for row in worker.store.partitions()] == [("lapsed", 5)]
     assert attempt.reservation.paid_until["paid"] == paid_until["paid"]
@@ -245,7 +256,9 @@ def test_after_a_miss_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(
 def test_a_missed_job_that_has_paid_all_its_rates_reserves_no_further_start(parts):
     worker = parts(rate="20/s")
     claims, [attempt] = Claims(worker), missed(worker)
-    attempt.reserve(Reservation((("rate of task", ""),), 0.0, 0, {"rate of task": monotonic() + 2}))
+    attempt.reserve(
+        Reservation(rates=(("rate of task", ""),), start_by=0.0, misses=0, paid_until={"rate of task": monotonic() + 2})
+    )
     claims.exchange(CHANNEL, worker.id)
     assert worker.called("reserve_starts") == []
 

@@ -35,8 +35,8 @@ def test_the_lost_claims_are_revoked_before_the_worker_claims_again(parts):
     kept, running = worker.hold(2)
     [in_transaction] = worker.claim()
     worker.transactional.add(in_transaction, SUCCEEDED)
-    worker.take_away(running)
-    worker.take_away(in_transaction)
+    worker.rescue_job(running)
+    worker.rescue_job(in_transaction)
     reconciler_of(worker).reconcile()
     assert [each.worker for each in (kept, running, in_transaction)] == [worker.id, NOBODY, NOBODY]
 

@@ -81,7 +81,7 @@ def test_fewer_jobs_run_at_once_with_each_loss_and_twice_as_many_when_they_survi
     assert {(row.state, row.attempt) for row in worker.store.get(ids)} == {(State.SUCCEEDED, min(losses + 1, 3))}
 
 
-def test_a_job_whose_losses_are_no_longer_spared_runs_alone_whatever_has_survived(parts):
+def test_a_job_whose_next_loss_uses_an_attempt_runs_alone_although_others_survived(parts):
     worker = parts(slots=8, max_attempts=3)
     lost(worker, 8, 4)
     serve(worker)
@@ -125,7 +125,7 @@ def test_a_burst_waits_for_a_suspect_whose_release_was_stored_late(parts):
 
 
 @pytest.mark.parametrize("options", [{}, {"concurrency": 3}, {"rate": "1000/s"}])
-def test_a_job_is_alone_from_the_outcome_before_it_to_its_own(parts, options):
+def test_a_suspect_runs_alone_from_the_write_of_the_previous_outcome_to_that_of_its_own(parts, options):
     worker = parts(slots=4, max_attempts=5, **options)
     [neighbour] = worker.hold()
     [suspect] = lost(worker, 4)
@@ -181,7 +181,7 @@ def test_a_thread_that_outlives_its_timeout_keeps_a_suspect_from_running(parts):
     assert running(worker) == [suspect]
 
 
-def test_a_job_that_waits_for_another_does_not_keep_it_from_running(parts):
+def test_a_suspect_that_waits_for_another_job_lets_that_job_run(parts):
     worker = parts(slots=4, max_attempts=5)
     parent, child = lost(worker, 4, 2)
     serve(worker)
@@ -203,7 +203,7 @@ def test_a_suspect_that_waits_to_be_alone_is_released_without_using_its_attempt(
     assert (row.state, row.attempt) == (State.QUEUED, 4)
 
 
-def test_the_suspect_with_the_most_losses_bounds_the_others(parts):
+def test_the_suspect_with_the_most_losses_limits_how_many_jobs_run_at_once(parts):
     worker = parts(slots=8, max_attempts=9)
     [worst] = lost(worker, 1)
     worker.task.enqueue_many([()] * 2)

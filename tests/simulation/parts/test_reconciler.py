@@ -35,7 +35,7 @@ def test_only_the_jobs_that_the_worker_never_received_are_released(parts):
 def test_only_the_jobs_whose_claims_are_lost_are_stopped(parts):
     worker = parts()
     attempts = _, lost, committed = worker.hold(3)
-    worker.take_away(lost)
+    worker.rescue_job(lost)
     worker.commit(committed)
     reconciler_of(worker).reconcile()
     assert [each.stop for each in attempts] == [None, LOST, None]

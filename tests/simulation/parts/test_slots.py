@@ -103,7 +103,7 @@ def test_a_pause_takes_only_the_waiting_jobs_of_its_queue_or_task(parts):
 def test_a_stall_before_its_slot_keeps_the_job_from_starting(parts, stall, stop):
     worker = parts()
     [attempt] = worker.hold()
-    attempt.reserve(Reservation((), monotonic() + 0.02, 0, {}))
+    attempt.reserve(Reservation(rates=(), start_by=monotonic() + 0.02, misses=0, paid_until={}))
     worker.sleep(0.01 + stall)
     worker.slots.check_lease(attempt)
     assert attempt.stop == stop

@@ -27,7 +27,7 @@ def test_a_start_is_recorded_at_the_last_attempt_and_before_an_expiry(parts, fie
     assert needs_record(Attempt(replace(worker.claim()[0].job, **fields), worker.task)) == needed
 
 
-def test_a_job_that_runs_at_most_once_is_recorded_unless_it_will_not_start_or_has_been(parts):
+def test_an_at_most_once_job_needs_a_start_record_unless_it_will_not_start_or_has_one(parts):
     worker = parts(at_most_once=True)
     job = replace(worker.claim()[0].job, max_attempts=5)  # enqueued before the task had the option
     fresh, stopped, recorded = (Attempt(job, worker.task) for _ in range(3))

@@ -1,4 +1,4 @@
-"""Connections to Postgres: few, left when they break, and those of a forked child its own."""
+"""Postgres connections are limited in number, replaced when they break, and not shared with a forked child."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def store_url(postgres_server: PostgresServer) -> Iterator[str]:
 
 
 @pytest.mark.slow
-def test_an_insert_after_the_server_came_back_meets_no_stale_connection() -> None:
+def test_an_insert_after_a_server_restart_uses_no_stale_connection() -> None:
     server = PostgresServer()
     server.start()
     store = open_store(server.url())
@@ -43,7 +43,7 @@ def test_an_insert_after_the_server_came_back_meets_no_stale_connection() -> Non
         begun = monotonic()
         with pytest.raises(StoreUnavailable, match="cannot be reached"):
             store.insert([job()])
-        assert monotonic() - begun < 20  # one that has no room is waited for longer
+        assert monotonic() - begun < 20  # the wait for a server without a free connection is longer
         server.start()
         store.insert([job()])
         assert [count.jobs for count in store.counts()] == [4]
@@ -53,7 +53,7 @@ def test_an_insert_after_the_server_came_back_meets_no_stale_connection() -> Non
 
 
 @pytest.mark.slow
-def test_connections_stay_within_their_number(store_url: str, postgres_server: PostgresServer) -> None:
+def test_the_number_of_connections_stays_within_max_size(store_url: str, postgres_server: PostgresServer) -> None:
     store = open_store(store_url, max_size=2)
     store.open()
     before = set(postgres_server.backends())
@@ -76,7 +76,7 @@ def test_behind_a_pooler_nothing_is_prepared(store_url: str) -> None:
 
 
 @pytest.mark.slow
-def test_a_forked_child_connects_anew(store_url: str) -> None:
+def test_a_forked_child_opens_its_own_connections(store_url: str) -> None:
     code = f"""if True:
         import os
         from rota._utils.ids import new_id
@@ -99,37 +99,37 @@ def test_a_forked_child_connects_anew(store_url: str) -> None:
 def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(
     store_url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """A process that is stopped, or whose machine is gone, says nothing more while it holds a room's lock."""
+    """A process that is stopped, or whose machine is gone, sends nothing more while it holds a partition's lock."""
     monkeypatch.setattr(stalled, "_IDLE_TIMEOUT", "300ms")
-    room: list[Call] = [("lock_partitions", {"ids": [], "partitions": '[["partner",""]]'})]
+    lock_partition: list[Call] = [("lock_partitions", {"ids": [], "partitions": '[["partner",""]]'})]
     locked, woken = threading.Event(), threading.Event()
-    answers: list[str] = []
+    events: list[str] = []
     frozen = database_of(open_store(store_url))
 
     def freeze(send: Send, last: Send) -> None:
-        send(room)
+        send(lock_partition)
         locked.set()
-        answers.append("woken" if woken.wait(60) else "too late")
+        events.append("woken" if woken.wait(60) else "too late")
         last([])
 
     def claim() -> None:
         try:
             frozen.fast_transaction(freeze)
         except StoreUnavailable as error:
-            answers.append(str(error))
+            events.append(str(error))
 
     claiming = threading.Thread(target=claim)
     claiming.start()
     assert locked.wait(60)
-    database_of(store).fast_transaction(lambda send, last: last(room))
+    database_of(store).fast_transaction(lambda send, last: last(lock_partition))
     woken.set()
     claiming.join()
     frozen.close()
-    assert answers[0] == "woken"
-    assert len(answers) == 2  # and it is told, as when the server goes away
+    assert events[0] == "woken"
+    assert len(events) == 2  # the frozen worker gets the same error as in an outage
 
 
-def test_a_line_that_lost_its_connection_reports_it(store: Store, postgres_server: PostgresServer) -> None:
+def test_a_channel_that_lost_its_connection_raises(store: Store, postgres_server: PostgresServer) -> None:
     channel = store.open_channel()
     postgres_server.terminate_backends()
     with pytest.raises(StoreUnavailable):  # the server's last words may come first, and its silence with the next wait
@@ -143,7 +143,7 @@ def test_a_line_that_lost_its_connection_reports_it(store: Store, postgres_serve
     again.close()
 
 
-def test_a_silent_network_is_noticed_unless_the_url_reports_otherwise() -> None:
+def test_tcp_user_timeout_has_a_default_that_the_url_can_override() -> None:
     usual = database_of(open_store("postgresql://somewhere/db"))._pool._settings
     assert usual["tcp_user_timeout"] == 30_000
     assert "tcp_user_timeout" not in database_of(open_store("postgresql://somewhere/db?tcp_user_timeout=5000"))._pool._settings

@@ -124,7 +124,7 @@ def test_bad_input_is_refused_by_name(app, db):
     assert not app.jobs()
 
 
-def test_it_shares_lasting_keys_with_python(app, db):
+def test_rota_enqueue_shares_lasting_keys_with_python(app, db):
     first = app.named("t").using(key="python", key_until="forever").enqueue()
     first.delete()
     assert enqueue(db, "'t', key => 'python', key_until => '1 hour'") == first.id
@@ -197,7 +197,7 @@ def test_the_documented_privileges_allow_the_first_job_that_expires(app, db):
 
 
 @pytest.mark.slow
-def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
+def test_rota_enqueue_finds_its_own_schema_with_the_documented_privileges(url, app, db):
     with Rota(url, schema='Odd $enqueue$ "name"') as odd:
         odd.migrate()
         schema = '"Odd $enqueue$ ""name"""'
@@ -213,7 +213,7 @@ def test_it_finds_its_own_schema_with_the_documented_privileges(url, app, db):
         assert ([job.id for job in odd.jobs()], list(app.jobs())) == ([str(id)], [])
 
 
-def test_the_last_call_wins_with_the_documented_privileges_and_no_call_fails_without(app, db):
+def test_a_debounce_replaces_arguments_with_the_documented_privileges_and_warns_without_them(app, db):
     ran, warnings = [], []
 
     def send(version):

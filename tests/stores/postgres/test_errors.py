@@ -1,4 +1,4 @@
-"""What Postgres or a pooler refuses is told with what to do about it."""
+"""Errors from Postgres or a pooler are reported with their remedies."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def users(postgres_server: PostgresServer) -> Iterator[None]:
 
 @pytest.mark.usefixtures("users")
 @pytest.mark.parametrize(
-    ("old", "new", "told"),
+    ("old", "new", "message"),
     [
         ("postgres@", "nobody@", "refuses this user .*check user and password"),
         ("postgres@", "absent@", "refuses this user .*check user and password"),
@@ -67,13 +67,13 @@ def users(postgres_server: PostgresServer) -> Iterator[None]:
         ("?host=", "?gssencmode=require&host=", "cannot establish a secure connection .*check sslmode"),
     ],
 )
-def test_each_cause_of_a_failed_connection_has_its_own_message(url: str, old: str, new: str, told: str) -> None:
-    with pytest.raises(StoreError, match=told), closing(open_store(url.replace(old, new))) as store:
+def test_each_cause_of_a_failed_connection_has_its_own_message(url: str, old: str, new: str, message: str) -> None:
+    with pytest.raises(StoreError, match=message), closing(open_store(url.replace(old, new))) as store:
         store.open()
 
 
 @pytest.mark.parametrize(
-    ("said", "told"),
+    ("driver_message", "message"),
     [
         ("SSL error: certificate verify failed", "check sslmode"),
         ("server does not support SSL, but SSL was required", "check sslmode"),
@@ -94,9 +94,9 @@ def test_each_cause_of_a_failed_connection_has_its_own_message(url: str, old: st
         ("connection timeout expired", "check the host and port, any firewall"),
     ],
 )
-def test_network_and_certificate_errors_have_their_own_messages(said: str, told: str) -> None:
+def test_network_and_certificate_errors_have_their_own_messages(driver_message: str, message: str) -> None:
     """The words are libpq's, Postgres's and PgBouncer's; the server of the tests has neither certificates nor a network."""
-    assert told in str(translate(psycopg.OperationalError(f"connection failed: {said}"), "db/shop"))
+    assert message in str(translate(psycopg.OperationalError(f"connection failed: {driver_message}"), "db/shop"))
 
 
 def slow(url: str, setting: str) -> Store:
@@ -104,7 +104,7 @@ def slow(url: str, setting: str) -> Store:
     return open_store(f"{url}&options={quote(f'-c {setting}')}")
 
 
-def test_a_wait_for_a_lock_that_a_user_may_not_have_is_named(postgres_server: PostgresServer, url: str) -> None:
+def test_a_lock_timeout_is_reported_with_its_remedy(postgres_server: PostgresServer, url: str) -> None:
     with closing(slow(url, "lock_timeout=100")) as store, psycopg.connect(postgres_server.url()) as other:
         store.open()
         other.execute(locked(url))
@@ -112,7 +112,7 @@ def test_a_wait_for_a_lock_that_a_user_may_not_have_is_named(postgres_server: Po
             store.workers()
 
 
-def test_a_query_that_is_ended_is_named_with_what_may_have_ended_it(postgres_server: PostgresServer, url: str) -> None:
+def test_a_cancelled_query_is_reported_with_its_possible_cause(postgres_server: PostgresServer, url: str) -> None:
     with closing(open_store(url)) as store, psycopg.connect(postgres_server.url()) as other:
         store.open()
         other.execute(locked(url))
@@ -123,9 +123,11 @@ def test_a_query_that_is_ended_is_named_with_what_may_have_ended_it(postgres_ser
     assert "raise this user's statement_timeout if that was the cause" in str(error)
 
 
-def test_that_a_user_may_only_read_is_distinguished_from_a_standby(url: str) -> None:
-    told = pytest.raises(StoreUnavailable, match=r"is read-only .*if it is the primary, turn off default_transaction_read_only")
-    with closing(slow(url, "default_transaction_read_only=on")) as store, told:
+def test_a_read_only_session_is_distinguished_from_a_standby(url: str) -> None:
+    raises_read_only = pytest.raises(
+        StoreUnavailable, match=r"is read-only .*if it is the primary, turn off default_transaction_read_only"
+    )
+    with closing(slow(url, "default_transaction_read_only=on")) as store, raises_read_only:
         store.set_idle("nobody", asleep=True)
 
 
@@ -138,7 +140,7 @@ def test_a_read_only_user_learns_that_the_tables_need_a_migration(postgres_serve
 
 
 @pytest.mark.slow
-def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: PostgresServer) -> None:
+def test_check_reports_a_read_only_database(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with Rota(url) as app:
             app.migrate()
@@ -151,15 +153,19 @@ def test_a_server_that_takes_no_writes_is_reported_by_a_check(postgres_server: P
 
 
 @pytest.mark.slow
-def test_a_worker_whose_connection_may_not_idle_reports_why(url: str) -> None:
-    """The server says it before it goes away, while the worker sleeps."""
-    told = pytest.raises(StoreUnavailable, match=r"closed an idle connection .*set idle_session_timeout to 0")
-    with closing(slow(url, "idle_session_timeout=3000")) as store, told, closing(store.open_channel()) as channel:
+def test_an_idle_session_timeout_is_reported_with_its_remedy(url: str) -> None:
+    """The server sends the reason before it disconnects, while the worker is idle."""
+    raises_idle_timeout = pytest.raises(StoreUnavailable, match=r"closed an idle connection .*set idle_session_timeout to 0")
+    with (
+        closing(slow(url, "idle_session_timeout=3000")) as store,
+        raises_idle_timeout,
+        closing(store.open_channel()) as channel,
+    ):
         for _ in range(2):
             notified(channel, 5)
 
 
-def test_transactions_that_postgres_ends_easily_are_warned_of(url: str) -> None:
+def test_a_serializable_default_isolation_causes_a_warning_only_behind_a_pooler(url: str) -> None:
     direct = slow(url, "default_transaction_isolation=serializable")
     assert not [warning for warning in direct.health().warnings if "isolation" in warning]
     direct.close()
@@ -178,7 +184,7 @@ def test_transactions_that_postgres_ends_easily_are_warned_of(url: str) -> None:
 
 @pytest.mark.parametrize("pooler", ["", "&pooler=true", "&pooler=false"])
 @pytest.mark.slow
-def test_a_pooler_of_statements_is_named_with_what_to_set(postgres_server: PostgresServer, url: str, pooler: str) -> None:
+def test_a_pooler_in_statement_mode_is_reported_with_its_remedy(postgres_server: PostgresServer, url: str, pooler: str) -> None:
     with running_pgbouncer(postgres_server.directory, pool_mode="statement") as bouncer:
         schema = url.partition("&schema=")[2]
         with Rota(f"{bouncer.url()}&schema={schema}{pooler}") as app:
@@ -191,7 +197,7 @@ def test_a_pooler_of_statements_is_named_with_what_to_set(postgres_server: Postg
 
 
 @pytest.mark.slow
-def test_a_pooler_without_a_connection_left_reports_it(postgres_server: PostgresServer, url: str) -> None:
+def test_an_exhausted_pooler_is_reported_with_its_remedy(postgres_server: PostgresServer, url: str) -> None:
     settings: dict[str, str | int] = {"pool_mode": "session", "default_pool_size": 1, "query_wait_timeout": 1}
     with running_pgbouncer(postgres_server.directory, **settings) as bouncer:
         schema = url.partition("&schema=")[2]

@@ -1,4 +1,4 @@
-"""What a job wakes does not grow with the number of idle workers, and the options that change how they are woken."""
+"""The number of workers that a job wakes does not grow with the idle ones, and options change how they are woken."""
 
 from __future__ import annotations
 
@@ -141,7 +141,7 @@ def test_an_idle_worker_that_promotes_a_job_of_its_queue_wakes_no_other(fleet: F
 
 
 def test_a_retry_wakes_like_an_enqueue_and_a_release_wakes_all(fleet: Fleet) -> None:
-    failure = Failure("Error", "", "")
+    failure = Failure(type="Error", message="", trace="")
     for outcome, woken in (
         (Again(failure, 3600 * SECOND), set()),
         (Again(failure, SECOND), NEWEST),
@@ -159,7 +159,7 @@ def test_a_retry_wakes_like_an_enqueue_and_a_release_wakes_all(fleet: Fleet) -> 
 def test_a_worker_that_becomes_busy_wakes_one_other(fleet: Fleet) -> None:
     fleet.store.insert([new(), new(), new(queue="first")])
     fleet.notified()
-    fleet.workers[1].set_idle("1", False)
+    fleet.workers[1].set_idle("1", asleep=False)
     woken, _ = fleet.notified()
     assert (len(woken), woken & {0, 1, "all"}) == (1, set())
 
@@ -170,7 +170,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
 
     fleet.enqueue("one", delay=3600 * SECOND)
     assert keepers() == NEWEST
-    fleet.workers[5].set_idle("5", False)
+    fleet.workers[5].set_idle("5", asleep=False)
     assert keepers() == {2, 3, 4, 5}
     for stop in (fleet.workers[5].retire, fleet.workers[5].leave):
         stop("5")
@@ -179,7 +179,7 @@ def test_timers_are_kept_by_busy_workers_and_the_newest_idle_ones(fleet: Fleet) 
 
 @pytest.mark.slow
 def test_an_older_worker_is_notified_of_every_timer(fleet: Fleet) -> None:
-    fleet.workers[1].set_idle("1", True)
+    fleet.workers[1].set_idle("1", asleep=True)
     for how in ("one", "batch", "sql"):
         fleet.enqueue(how, delay=3600 * SECOND)
         assert fleet.notified()[0] == {"all"}, how
@@ -362,7 +362,7 @@ def test_a_listen_url_in_the_url_is_not_shown() -> None:
         ("redis://db", {"listen_url": "postgresql://shop:s3cret@db/shop"}, "option for Postgres"),
     ],
 )
-def test_invalid_options(url: str, options: dict[str, object], message: str) -> None:
+def test_invalid_options_are_refused_without_showing_the_password(url: str, options: dict[str, object], message: str) -> None:
     with pytest.raises(ConfigError, match=message) as caught:
         open_store(url, **options)
     assert "s3cret" not in str(caught.value)

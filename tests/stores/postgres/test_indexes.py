@@ -73,7 +73,7 @@ def test_a_worker_runs_jobs_while_its_build_waits_and_the_next_one_replaces_the_
 
 @pytest.mark.slow
 @pytest.mark.parametrize("pooled", [False, True])
-def test_a_migration_leaves_the_index_pending_rather_than_wait_or_fight_for_it(
+def test_a_blocked_index_build_stays_pending_and_only_one_process_builds_it_later(
     postgres_server, url, pooled, caplog, monkeypatch
 ) -> None:
     def migrate() -> list[str]:

@@ -1,4 +1,4 @@
-"""Whoever locks several jobs does so in the order of their ids, so that no two wait for each other."""
+"""Operations lock jobs in the order of their ids, so that they cannot deadlock."""
 
 from __future__ import annotations
 

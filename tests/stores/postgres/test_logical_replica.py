@@ -59,7 +59,7 @@ def test_replication_can_copy_every_table_that_matters(postgres_server: Postgres
 
 
 @pytest.mark.slow
-def test_jobs_go_on_after_a_switch_to_a_logical_replica(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_jobs_keep_running_after_a_switch_to_a_logical_replica(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.retention.Pruner._prune_at_exit", lambda _: None)  # so that permit rows are left to copy
     with closing(PostgresServer(wal_level="logical")) as old, closing(PostgresServer()) as new:
         old.start()

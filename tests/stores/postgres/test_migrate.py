@@ -1,4 +1,4 @@
-"""Migrations of Postgres wait for others as long as they must, say whom for, and say what to do about it."""
+"""A Postgres migration limits its waits for locks, and reports the blocker and the remedy."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def schema_of(url: str) -> str:
 
 
 def held(connection: psycopg.Connection[tuple[object, ...]], url: str) -> int:
-    """Have a connection hold the lock of the schema's migrations, and answer the number of its server process."""
+    """Have a connection hold the lock of the schema's migrations, and return the id of its server process."""
     connection.execute("select pg_advisory_xact_lock(hashtext('rota'), hashtext(%s))", [schema_of(url)])
     return connection.info.backend_pid
 
@@ -94,17 +94,17 @@ def test_a_migration_limits_its_wait_for_a_table_and_names_the_blocker(
         app.migrate()
         with psycopg.connect(postgres_server.url(), application_name="report") as other:
             other.execute(sql.SQL("select 1 from {}.rota_jobs").format(sql.Identifier(schema_of(url))))
-            told = pytest.raises(
+            raises_lock_timeout = pytest.raises(
                 StoreUnavailable, match=rf"could not lock rota_jobs .*process {other.info.backend_pid} holds the lock \(report"
             )
-            with newer(GO_ON), Rota(url) as late, told as refused:
+            with newer(GO_ON), Rota(url) as late, raises_lock_timeout as refused:
                 late.migrate()
             assert "'alter table rota_jobs add column colour text'" in str(refused.value)
         with newer(GO_ON):
             assert app.migrate() == ["0999_later"]
 
 
-def test_an_automatic_migration_during_a_backup_only_ever_waits_briefly_and_names_it(
+def test_an_automatic_migration_during_a_backup_blocks_queries_only_briefly_and_names_the_backup(
     url: str, postgres_server: PostgresServer, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
     monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 5.0)
@@ -162,7 +162,7 @@ def test_a_user_without_the_create_privilege_learns_which_role_has_it(postgres_s
             admin.execute("drop role maker")
 
 
-def test_no_migration_is_of_what_cannot_be_in_a_transaction() -> None:
+def test_every_migration_script_can_run_in_a_transaction() -> None:
     """All that are due run in one, and what `--sql` prints does too. Only Postgres's concurrent indexes are left out."""
     apart = re.compile(
         r"\bconcurrently\b|\bvacuum\b|alter type .* add value|alter system|create database|^pragma", re.IGNORECASE

@@ -1,4 +1,4 @@
-"""A ring is small and rare, whatever comes in: an empty notification on a channel with a short name, once a batch."""
+"""Notifications are small and rare: an empty payload on a channel with a short name, once per batch."""
 
 from __future__ import annotations
 
@@ -25,7 +25,9 @@ def store(postgres_server: PostgresServer) -> Iterator[Store]:
     """A store in which a worker sleeps."""
     with postgres_server.tables() as url:
         store = open_store(url)
-        row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
+        row = WorkerRow(
+            new_id(), name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version="1"
+        )
         store.join(row)
         store.set_idle(row.id, True)
         yield store
@@ -43,7 +45,7 @@ def listener(postgres_server: PostgresServer, store: Store) -> Iterator[psycopg.
 
 
 def heard(listener: psycopg.Connection[tuple[object, ...]]) -> int:
-    """How often it rang since the last time."""
+    """Return the number of notifications since the last call."""
     listener.execute("select 1")
     return len(list(listener.notifies(timeout=0)))
 
@@ -62,5 +64,5 @@ def test_jobs_of_any_size_notify(store: Store, listener: psycopg.Connection[tupl
 @pytest.mark.slow
 def test_a_large_batch_notifies_a_few_times_at_most(store: Store, listener: psycopg.Connection[tuple[object, ...]]) -> None:
     """Each notification wakes every worker, and takes a lock that all commits of the server share."""
-    store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(MANY))
+    store.insert(NewJob(new_id(), task="t", queue="q", args="[]") for _ in range(MANY))
     assert 1 <= heard(listener) <= 5

@@ -74,10 +74,12 @@ def session(request: pytest.FixtureRequest, planner: PostgresServer) -> Iterator
             if request.param == "vacuumed empty, then filled":
                 session.driver().execute(f"vacuum analyze {database._queries.table('rota_jobs')}")
                 session.driver().execute(f"vacuum analyze {database._queries.table('rota_history')}")
-        worker = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 600_000_000, "1")
+        worker = WorkerRow(
+            new_id(), name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=600_000_000, version="1"
+        )
         store.join(worker)
         for _ in range(10):  # more often than it takes to prepare a statement
-            store.insert([NewJob(new_id(), "t", "q1", "[]")])
+            store.insert([NewJob(new_id(), task="t", queue="q1", args="[]")])
             [claimed] = store.claim(ClaimRequest(worker.id, ("q1",), 1))
             store.finish(worker.id, [Completion(claimed.id, claimed.claim, Succeeded())], ClaimRequest(worker.id, ("q1",), 1))
         delays = (0, 0, 0, 60_000_000)
@@ -116,13 +118,13 @@ def test_no_hot_query_reads_the_whole_live_table(session: Session) -> None:
         assert "JIT:" not in steps, f"{query}:\n{steps}"
 
 
-def test_a_query_that_leaves_jit_on_is_far_too_cheap_for_it(session: Session) -> None:
+def test_queries_that_leave_jit_on_cost_far_less_than_its_threshold(session: Session) -> None:
     for query in sorted(SIMPLE_QUERIES - {"isolation_level"}):  # `show` has no plan
         steps = kept_plan(session, query)
         assert float(re.search(r"\.\.([\d.]+) ", steps)[1]) < 1_000, f"{query}:\n{steps}"  # jit_above_cost is 100,000
 
 
-def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Session) -> None:
+def test_no_plan_cached_on_an_empty_store_reads_a_whole_table(empty: Session) -> None:
     for query in HOT_ON_POSTGRES:
         steps = kept_plan(empty, query)
         for table in ("jobs", "history", "partition_stats", "places"):
@@ -130,7 +132,7 @@ def test_no_plan_that_is_kept_from_an_empty_store_reads_a_whole_table(empty: Ses
         assert "JIT:" not in steps, f"{query}:\n{steps}"
 
 
-def test_a_claim_whose_plan_is_kept_takes_each_queue_in_the_order_of_its_index(empty: Session) -> None:
+def test_a_claim_with_a_cached_plan_takes_each_queue_in_the_order_of_its_index(empty: Session) -> None:
     steps = kept_plan(empty, "claim")
     inner = steps[steps.rindex("Nested Loop", 0, steps.index("LockRows", steps.index("Sort"))) :]
     assert "Index Scan using rota_jobs_ready" in inner, steps
@@ -146,7 +148,7 @@ def test_a_claim_takes_each_queue_in_the_order_of_its_index(session: Session) ->
 
 def test_held_jobs_are_taken_in_the_order_of_their_index_although_all_have_an_expiry(planner: PostgresServer) -> None:
     with planner.schema() as url, closing(open_store(url)) as store:
-        store.insert(NewJob(new_id(), "t", "q1", "[]", expires_at=n + 1, fair=str(n % 9)) for n in range(5_000))
+        store.insert(NewJob(new_id(), task="t", queue="q1", args="[]", expires_at=n + 1, fair=str(n % 9)) for n in range(5_000))
         database = database_of(store)
         table = database._queries.table("rota_jobs")
         with database._pool.session(database._queries, "generic") as session:
@@ -158,7 +160,7 @@ def test_held_jobs_are_taken_in_the_order_of_their_index_although_all_have_an_ex
                 assert not re.search(r"Sort Key: rota_jobs\w*\.priority", steps), steps
 
 
-def test_plans_are_made_for_the_tables_as_they_are(session: Session) -> None:
+def test_sessions_force_custom_plans(session: Session) -> None:
     assert session.driver().execute("show plan_cache_mode").fetchone() == ("force_custom_plan",)
 
 
@@ -175,9 +177,11 @@ def test_pruning_reads_only_its_batch_although_the_table_was_never_analyzed(plan
                 return cursor.fetchall() if cursor.description else []
 
         run(f"alter table {table} set (autovacuum_enabled = false)")
-        worker = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 600_000_000, "1")
+        worker = WorkerRow(
+            new_id(), name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=600_000_000, version="1"
+        )
         store.join(worker)
-        store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(10_000))
+        store.insert(NewJob(new_id(), task="t", queue="q", args="[]") for _ in range(10_000))
         claimed = store.claim(ClaimRequest(worker.id, ("q",), 10_000))
         store.finish(worker.id, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None)
         assert store.prune({State.SUCCEEDED: 0}, 1_000) == {State.SUCCEEDED: 1_000}
@@ -213,7 +217,7 @@ def test_the_pages_of_a_listing_read_each_job_about_twice(
 
         store.open()
         run(f"alter table {table} set (autovacuum_enabled = false)")
-        store.insert(NewJob(new_id(), "t", "q", "[]") for _ in range(2_000))
+        store.insert(NewJob(new_id(), task="t", queue="q", args="[]") for _ in range(2_000))
         if listing == "finished":
             worker = join(store)
             claimed = store.claim(ClaimRequest(worker, ("q",), 2_000))

@@ -201,7 +201,7 @@ def test_the_earlier_jobs_of_a_limit_add_no_reads(request: pytest.FixtureRequest
 
 
 @pytest.mark.slow
-def test_a_turn_reads_only_the_next_keys_even_without_statistics(rig: Rig) -> None:
+def test_a_fair_claim_reads_only_the_next_keys_even_without_statistics(rig: Rig) -> None:
     rig.other.execute("""
         insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, created_at, fair)
         select gen_random_uuid(), 't', 'q1', '[]', 0, 0, 'queued', 5, 0, 'k' || n from generate_series(1, 5000) as n""")
@@ -271,7 +271,9 @@ def test_a_partition_is_rechecked_while_it_holds_a_job_that_the_survey_missed(ri
 
 
 @pytest.mark.slow
-def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_partition_with_too_many_ranges_still_admits_its_held_jobs_in_order(
+    rig: Rig, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(ranges, "_MAX_HELD_RANGES", 2)
     running = rig.hand_over(rig.admit(1, jobs=3), 1)
     held = [rig.hold(priority=-n) for n in range(1, 4)]
@@ -280,7 +282,7 @@ def test_a_partition_with_too_many_ranges_does_without(rig: Rig, monkeypatch: py
 
 
 @pytest.mark.slow
-def test_a_batch_of_pruning_starts_after_the_full_one_before_it(rig: Rig) -> None:
+def test_a_pruning_batch_resumes_where_the_previous_full_batch_ended(rig: Rig) -> None:
     finish = """
         insert into rota_history (id, task, queue, state, priority, due, created_at, claim, excused, max_attempts, args,
                                   key_waiting, finished_at)
@@ -416,7 +418,7 @@ def test_claims_take_the_first_jobs_whatever_other_processes_change(rig: Rig, se
 
 
 @pytest.mark.slow
-def test_a_store_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_store_with_too_many_ranges_claims_without_ranges(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_MAX_RANGES", 2)
     jobs = [rig.add(priority=-n) for n in range(5)]
     assert not rig.survey()
@@ -426,7 +428,7 @@ def test_a_store_with_too_many_ranges_does_without(rig: Rig, monkeypatch: pytest
 
 
 @pytest.mark.slow
-def test_the_ranges_end_with_the_snapshot(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_ranges_are_dropped_when_the_snapshot_ends(rig: Rig, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.01)
     found = rig.database._ranges = ranges.Ranges(rig.database.read)
     eventually(rig.survey)
@@ -495,8 +497,8 @@ def test_a_job_whose_claim_a_crash_undid_is_found() -> None:
 
 @pytest.mark.slow
 def test_ranges_are_joined_across_the_narrowest_gaps() -> None:
-    found = [Range("q", 0, due, "id", due + 1) for due in (0, 10, 1000, 1010, 2000, 3000)]
-    other = Range("q", 1, 5, "id", 5)
+    found = [Range("q", priority=0, due=due, id="id", last_due=due + 1) for due in (0, 10, 1000, 1010, 2000, 3000)]
+    other = Range("q", priority=1, due=5, id="id", last_due=5)
     assert [(each.due, each.last_due) for each in coalesce([other, *reversed(found)])] == [
         (0, 11),
         (1000, 1011),

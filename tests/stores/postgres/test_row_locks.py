@@ -1,4 +1,4 @@
-"""What an operation does about a row that another transaction is changing: it skips the row, or waits and reads it anew."""
+"""An operation skips a row that another transaction is changing, or waits and reads the row again."""
 
 from __future__ import annotations
 
@@ -48,12 +48,12 @@ CLAIMS: dict[str, Callable[..., Any]] = {
     "skipping a task": lambda store, worker: store.claim(ClaimRequest(worker, ("default",), 9, skip_tasks=SKIPPED), NOW),
     "limited": lambda store, worker: _admit(store, worker, ("default",), mail(concurrency=9)),
     "limited, many queues": lambda store, worker: _admit(store, worker, MANY, mail(concurrency=9)),
-    "in turns": lambda store, worker: _admit(store, worker, ("default",), NONE, rotation=Rotation(True)),
+    "in turns": lambda store, worker: _admit(store, worker, ("default",), NONE, rotation=Rotation(by_key=True)),
 }
 
 
 def _admit(store, worker, queues, limits, **fields):
-    return store.admit(ClaimRequest(worker, queues, 1, 1, **fields), limits, NOW).claimed
+    return store.admit(ClaimRequest(worker, queues, limit=1, slots=1, **fields), limits, NOW).claimed
 
 
 def _survey(store):
@@ -112,7 +112,7 @@ def test_a_claim_skips_the_jobs_that_another_is_taking(store, rival, how):
     assert ids(rival.does_not_delay(CLAIMS[how], store, join_worker(store))) == [free.id]
 
 
-def test_a_claim_that_resumes_skips_them_at_every_priority(store, rival):
+def test_a_resumed_claim_skips_locked_jobs_at_every_priority(store, rival):
     worker = join(store)
     last, taken = running(store, worker), [job(priority=priority) for priority in (1, 0, -1)]
     put(store, *taken)
@@ -188,10 +188,10 @@ def test_a_run_skips_a_schedule_that_is_being_changed(store, rival):
 
 
 @pytest.mark.parametrize("fair", [None, "a"])
-def test_a_turn_skips_a_later_job_that_another_is_taking(store, rival, fair):
+def test_a_fair_claim_skips_a_later_job_that_another_is_taking(store, rival, fair):
     put(store, job(fair="b"), taken := job(fair=fair), free := job(fair=fair))
     rival.takes(taken.id)
-    rotation = Rotation(True, last_keys={("default", 0): "b"})
+    rotation = Rotation(by_key=True, last_keys={("default", 0): "b"})
     worker = join_worker(store)
     assert ids(rival.does_not_delay(lambda: _admit(store, worker, ("default",), NONE, rotation=rotation))) == [free.id]
 
@@ -229,9 +229,9 @@ def test_a_retry_sees_a_deletion_that_commits_while_it_waits(store, rival):
 
 
 def test_a_history_swap_yields_to_one_that_is_being_written(store, rival):
-    store.put_series(SeriesRow("version", 0, "1"))
+    store.put_series(SeriesRow("version", position=0, data="1"))
     rival.run("update rota_metrics set data = '2'")
-    assert not rival.does_not_delay(store.swap_series, "1", SeriesRow("version", 0, "3"), [], [])
+    assert not rival.does_not_delay(store.swap_series, "1", SeriesRow("version", position=0, data="3"), [], [])
 
 
 @pytest.mark.parametrize(("table", "surveyed"), [("rota_jobs", False), ("rota_links", False), ("rota_links", True)])
@@ -346,7 +346,7 @@ def test_stale_outcomes_do_not_wait_for_the_current_claim(store, rival, own_work
     assert not rival.does_not_delay(store.finish, stale, completions).counted
 
 
-@pytest.mark.parametrize("rotation", [None, Rotation(True)], ids=["oldest first", "in turns"])
+@pytest.mark.parametrize("rotation", [None, Rotation(by_key=True)], ids=["oldest first", "in turns"])
 def test_a_held_job_that_a_release_passed_over_starts_soon_after_its_lock_has_gone(store, rival, rotation):
     worker = join_worker(store)
     _, held = put(store, job(), job())
@@ -364,5 +364,5 @@ def test_a_release_for_a_paused_queue_is_not_repeated_sooner(store):
     [first] = admit_all(store, worker, ONE)
     succeed(store, worker, first)
     for now in (NOW, NOW + 30 * SECOND):
-        store.admit(ClaimRequest(worker, (), 1, 1), ONE, now)
+        store.admit(ClaimRequest(worker, (), limit=1, slots=1), ONE, now)
     assert row(store, last.id).state is State.HELD

@@ -1,4 +1,4 @@
-"""Schemas of any name, roles with few rights, and tables that many make at once, that others make, or that are too new."""
+"""Postgres schemas: unusual names, restricted roles, concurrent or manual creation, and versions that are too new."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def store_url(postgres_server: PostgresServer) -> Iterator[str]:
 
 @pytest.mark.parametrize("name", [':now a%b "c";\nd $1::text %s %(x)s a\\b', "rota_jobs", "select", "\u00e9" * 31])
 @pytest.mark.slow(unless="now")
-def test_any_name_of_a_schema_will_do(postgres_server: PostgresServer, name: str) -> None:
+def test_a_schema_can_have_any_name(postgres_server: PostgresServer, name: str) -> None:
     with psycopg.connect(postgres_server.url()) as own, Rota(postgres_server.url(), schema=name) as app:
         app.migrate()
         app.named("x").using(key="k", connection=own).enqueue()
@@ -41,7 +41,7 @@ def test_any_name_of_a_schema_will_do(postgres_server: PostgresServer, name: str
 
 
 @pytest.mark.slow
-def test_it_works_without_a_search_path_and_without_rights_on_public(postgres_server: PostgresServer) -> None:
+def test_the_store_works_without_a_search_path_and_without_rights_on_public(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         with psycopg.connect(url, autocommit=True) as admin:
             admin.execute("revoke all on schema public from public")
@@ -52,7 +52,7 @@ def test_it_works_without_a_search_path_and_without_rights_on_public(postgres_se
 
 
 @pytest.mark.slow
-def test_a_role_that_may_only_read_and_write_rows_runs_once_the_tables_are_there(postgres_server: PostgresServer) -> None:
+def test_a_role_with_only_row_privileges_runs_jobs_once_the_tables_exist(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         owner = open_store(url, schema="jobs")
         owner.open()
@@ -87,7 +87,7 @@ def test_tables_of_a_newer_rota_are_refused(store_url: str, store: Store) -> Non
 
 
 @pytest.mark.slow
-def test_many_may_make_the_tables_at_once(store_url: str) -> None:
+def test_only_one_of_many_concurrent_migrations_creates_the_tables(store_url: str) -> None:
     barrier = threading.Barrier(8)
     stores = [open_store(store_url) for _ in range(8)]
     ran: list[list[str]] = []
@@ -107,7 +107,7 @@ def test_many_may_make_the_tables_at_once(store_url: str) -> None:
 
 
 @pytest.mark.slow
-def test_the_printed_schema_makes_tables_that_need_nothing_more(postgres_server: PostgresServer) -> None:
+def test_the_printed_schema_leaves_no_migration_pending(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url, psycopg.connect(url, autocommit=True) as admin:
         store = open_store(url, schema="My-Jobs")
         for _name, text in store.schema():
@@ -118,7 +118,7 @@ def test_the_printed_schema_makes_tables_that_need_nothing_more(postgres_server:
         store.close()
 
 
-def test_asking_whether_the_tables_are_there_makes_none(postgres_server: PostgresServer) -> None:
+def test_checking_whether_the_tables_exist_does_not_create_them(postgres_server: PostgresServer) -> None:
     with postgres_server.database() as url:
         store = open_store(url)
         assert not store.exists()

@@ -140,7 +140,7 @@ def test_a_full_notify_queue_is_reported_with_its_remedy() -> None:
 
 
 @pytest.mark.parametrize(
-    ("said", "activity"),
+    ("rejection", "activity"),
     [
         ("FATAL:  sorry, too many clients already", Activity.UNKNOWN),
         ("ВАЖНО:  извините, уже слишком много клиентов", Activity.UNKNOWN),
@@ -150,13 +150,15 @@ def test_a_full_notify_queue_is_reported_with_its_remedy() -> None:
     ],
     ids=["en", "ru", "sv", "zh", "network"],
 )
-def test_a_rejected_probe_is_recognized_in_any_language(monkeypatch: pytest.MonkeyPatch, said: str, activity: Activity) -> None:
+def test_a_rejected_probe_is_recognized_in_any_language(
+    monkeypatch: pytest.MonkeyPatch, rejection: str, activity: Activity
+) -> None:
     rejections: list[str] = []
 
     def reject(*_: object, **__: object) -> None:
-        rejections.append(said)
-        raise psycopg.OperationalError(f'connection failed: connection to server at "db", port 5432 failed: {said}')
+        rejections.append(rejection)
+        raise psycopg.OperationalError(f'connection failed: connection to server at "db", port 5432 failed: {rejection}')
 
     monkeypatch.setattr(Connection, "connect", reject)
-    assert Backend("", {}, 1).activity() is activity
+    assert Backend(conninfo="", settings={}, timeout=1).activity() is activity
     assert rejections

@@ -1,4 +1,4 @@
-"""A process that stands still while Postgres answers it keeps nobody waiting for long; nobody else is cut off for that."""
+"""A stalled Rota client is disconnected so that it blocks no other for long. Other clients are left alone."""
 
 from __future__ import annotations
 
@@ -51,12 +51,12 @@ def impatient(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 class Frozen:
-    """A worker that runs one job, has asked for a heavy one, and does not read the answer."""
+    """A worker that runs one job, has asked for a heavy one, and does not read the reply."""
 
     def __init__(self, store: Store, channel: WorkerChannel, url: str) -> None:
         self.id, self.channel = worker(store), channel
         self.running, self.heavy = new_id(), new_id()
-        store.insert([NewJob(self.running, "t", "q", "[]"), NewJob(self.heavy, "t", "q", HEAVY)])
+        store.insert([NewJob(self.running, task="t", queue="q", args="[]"), NewJob(self.heavy, "t", "q", HEAVY)])
         store.claim(ClaimRequest(self.id, ("q",), 1))
         channel.post(self.id, [], ClaimRequest(self.id, ("q",), 1))
         with psycopg.connect(url.partition("&pooler")[0], autocommit=True) as admin:
@@ -78,7 +78,7 @@ def frozen(store: Store, url: str) -> Iterator[Frozen]:
 @pytest.mark.timeout(600)  # PgBouncer may have to be fetched
 @pytest.mark.usefixtures("impatient")
 @pytest.mark.parametrize("url", ["direct", pytest.param("pooled", marks=pytest.mark.slow)], indirect=True)
-def test_its_jobs_go_to_others_when_its_lease_has_run_out(
+def test_a_stalled_workers_jobs_go_to_other_workers_after_its_lease_expires(
     store: Store, frozen: Frozen, caplog: pytest.LogCaptureFixture
 ) -> None:
     store.expire(frozen.id)
@@ -90,7 +90,7 @@ def test_its_jobs_go_to_others_when_its_lease_has_run_out(
 
 
 @pytest.mark.usefixtures("impatient")
-def test_it_is_cut_off_where_its_user_takes_on_another_role(postgres_server: PostgresServer) -> None:
+def test_a_stalled_worker_is_disconnected_even_if_its_user_sets_another_role(postgres_server: PostgresServer) -> None:
     with (
         postgres_server.database() as url,
         closing(open_store(f"{url}&options=-c%20role%3Dpg_database_owner")) as store,
@@ -103,12 +103,12 @@ def test_it_is_cut_off_where_its_user_takes_on_another_role(postgres_server: Pos
 
 def test_a_rescue_does_not_wait_for_a_partition_and_tries_again(store: Store, url: str) -> None:
     dead, job = worker(store), new_id()
-    store.insert([NewJob(job, "t", "q", "[[],{}]")])
-    store.admit(ClaimRequest(dead, ("q",), 1, 1), DeclaredLimits({"t": {"concurrency": 1}}))
+    store.insert([NewJob(job, task="t", queue="q", args="[[],{}]")])
+    store.admit(ClaimRequest(dead, ("q",), limit=1, slots=1), DeclaredLimits({"t": {"concurrency": 1}}))
     store.expire(dead)
     with psycopg.connect(url) as other:
         other.execute("select from rota_rooms for update")
-        assert store.rescue(10) == RescueResult([], 0)
+        assert store.rescue(10) == RescueResult(lost=[], next_in=0)
     assert [lost.id for lost in store.rescue(10).lost] == [job]
 
 
@@ -123,7 +123,7 @@ def test_a_wait_for_a_partition_has_a_default_timeout(store: Store, query: str, 
 
 
 @pytest.mark.usefixtures("impatient")
-def test_one_that_stands_still_while_it_sends_is_cut_off_as_well(store: Store, url: str) -> None:
+def test_a_client_that_stalls_while_sending_is_disconnected(store: Store, url: str) -> None:
     store.expire(worker(store))
     with closing(open_store(url)) as its:
         libpq = connection_of(its).pgconn
@@ -136,14 +136,16 @@ def test_one_that_stands_still_while_it_sends_is_cut_off_as_well(store: Store, u
         eventually(lambda: store.rescue(10).next_in is None)
 
 
-def test_it_is_not_cut_off_before_its_time(store: Store, frozen: Frozen, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stalled_worker_is_not_disconnected_before_the_idle_timeout(
+    store: Store, frozen: Frozen, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(stalled, "_IDLE_TIMEOUT", "1h")
     store.expire(worker(store))
     store.rescue(10)
     assert [job.id for job in frozen.go_on().claimed] == [frozen.heavy]
 
 
-def test_a_transaction_of_somebody_elses_is_not_cut_off(store: Store, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_another_applications_transaction_is_not_terminated(store: Store, url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(stalled, "_IDLE_TIMEOUT", "0s")
     store.expire(worker(store))
     with psycopg.connect(url) as other:

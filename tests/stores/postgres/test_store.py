@@ -1,4 +1,4 @@
-"""What is Postgres's alone: round trips, rings, refusals in the middle of a transaction, and what its health reports."""
+"""Behaviour specific to Postgres: round trips, notifications, errors within a transaction, and health reports."""
 
 from __future__ import annotations
 
@@ -68,8 +68,8 @@ def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store, monkeypatch:
 def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 3600)
     monkeypatch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
-    request, limits = ClaimRequest(worker(store), ("q",), 8, 8, starts=8), DeclaredLimits({"t": {"rate": "1/s"}})
-    store.insert(jobs := [NewJob(new_id(), "t", "q", "[[],{}]") for _ in range(3)], NOW)
+    request, limits = ClaimRequest(worker(store), ("q",), limit=8, slots=8, starts=8), DeclaredLimits({"t": {"rate": "1/s"}})
+    store.insert(jobs := [NewJob(new_id(), task="t", queue="q", args="[[],{}]") for _ in range(3)], NOW)
     assert store.admit(request, limits, NOW).held == 2
     claimed = []
     assert round_trips(store, lambda: claimed.extend(store.admit(request, limits, NOW + SECOND).claimed)) == 6
@@ -77,9 +77,9 @@ def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pyte
 
 
 def test_a_statement_whose_rows_nobody_reads_takes_no_round_trip(store: Store) -> None:
-    store.insert([parent := job(), NewJob(new_id(), "t", "q", "{}", sequence="s")])
-    follower = NewJob(new_id(), "t", "q", "{}", after=(Dependency(parent.id, True),))
-    in_sequence = NewJob(new_id(), "t", "q", "{}", sequence="s")
+    store.insert([parent := job(), NewJob(new_id(), task="t", queue="q", args="{}", sequence="s")])
+    follower = NewJob(new_id(), task="t", queue="q", args="{}", after=(Dependency(parent.id, True),))
+    in_sequence = NewJob(new_id(), task="t", queue="q", args="{}", sequence="s")
     assert round_trips(store, lambda: store.insert([follower]), "custom") == 5
     assert round_trips(store, lambda: store.insert([in_sequence]), "custom") == 7
     assert round_trips(store, lambda: store.signal(parent.id, stored_name("paid", SIGNAL), "1")) == 3
@@ -142,7 +142,7 @@ def test_two_schemas_do_not_wake_each_other(postgres_server: PostgresServer, sto
     channel.close()
 
 
-def test_no_one_is_notified_while_no_one_sleeps(store: Store) -> None:
+def test_an_insert_notifies_only_while_a_worker_is_idle(store: Store) -> None:
     me = worker(store)
     channel = store.open_channel()
     store.insert([job()])
@@ -178,7 +178,7 @@ def test_null_bytes_in_a_failure_do_not_stop_a_batch(store: Store) -> None:
     store.insert([job(), job()])
     one, two = store.claim(ClaimRequest(me, ("q",), 2))
     completions = [
-        Completion(one.id, 1, Failed(Failure("E\0", "m\0\ud800", "t\0"))),
+        Completion(one.id, 1, Failed(Failure(type="E\0", message="m\0\ud800", trace="t\0"))),
         Completion(two.id, 1, Succeeded('"a\\u0000b"')),
     ]
     assert store.finish(me, completions).counted == {one.id, two.id}
@@ -209,7 +209,7 @@ def test_a_copied_batch_may_be_sent_again_in_every_state(store: Store) -> None:
         State.QUEUED: 1_900,
     }
     done = [each.id for each in claimed[:50]]
-    store.insert([NewJob(id, "t", "q", "[]") for id in done] + [job() for _ in range(200)])
+    store.insert([NewJob(id, task="t", queue="q", args="[]") for id in done] + [job() for _ in range(200)])
     assert {row.state for row in store.get(done)} == {State.SUCCEEDED}
 
 
@@ -229,11 +229,11 @@ def test_a_batch_that_fails_half_way_adds_nothing(store: Store) -> None:
 def test_batches_with_the_same_keys_in_other_orders_do_not_deadlock(store: Store, count: int) -> None:
     keys = [f"k{n}" for n in range(count)]
     barrier = threading.Barrier(4)
-    answers: list[set[str]] = []
+    inserted_ids: list[set[str]] = []
 
     def insert(order: list[str]) -> None:
         barrier.wait()
-        answers.append({added.id for added in store.insert([job(key=key) for key in order])})
+        inserted_ids.append({added.id for added in store.insert([job(key=key) for key in order])})
 
     orders = (keys, keys[::-1], keys[count // 2 :] + keys[: count // 2], keys)
     threads = [threading.Thread(target=insert, args=(order,)) for order in orders]
@@ -241,12 +241,12 @@ def test_batches_with_the_same_keys_in_other_orders_do_not_deadlock(store: Store
         thread.start()
     for thread in threads:
         thread.join()
-    assert len(answers) == 4
-    assert answers[0] == answers[1] == answers[2] == answers[3]
+    assert len(inserted_ids) == 4
+    assert inserted_ids[0] == inserted_ids[1] == inserted_ids[2] == inserted_ids[3]
     assert [found.jobs for found in store.counts()] == [count]
 
 
-def test_a_deadlock_is_run_again(store: Store) -> None:
+def test_a_transaction_is_retried_after_a_deadlock(store: Store) -> None:
     """Two transactions lock the same two jobs in opposite orders; the store's is the one that Postgres ends."""
     ids = sorted(added.id for added in store.insert([job(), job()]))
     table = database_of(store)._queries.table("rota_jobs")
@@ -271,13 +271,13 @@ def test_the_health_facts_have_location_and_size(store: Store, store_url: str) -
     assert health.now > 1_700_000_000 * SECOND
 
 
-def test_a_server_that_may_lose_jobs_is_warned_about(store_url: str) -> None:
+def test_a_server_that_may_lose_jobs_causes_a_warning(store_url: str) -> None:
     store = open_store(f"{store_url}&{urlencode({'options': '-c synchronous_commit=off'}, quote_via=quote)}")
     assert any("synchronous_commit is off" in warning for warning in store.health().warnings)
     store.close()
 
 
-def test_a_server_with_hardly_a_connection_left_is_warned_about(store: Store, postgres_server: PostgresServer) -> None:
+def test_a_server_near_max_connections_causes_a_warning(store: Store, postgres_server: PostgresServer) -> None:
     def warned() -> bool:
         return any("connections are in use" in warning for warning in store.health().warnings)
 
@@ -291,7 +291,7 @@ def test_a_server_with_hardly_a_connection_left_is_warned_about(store: Store, po
     eventually(lambda: not warned())
 
 
-def test_a_transaction_that_keeps_vacuum_from_its_work_is_named(
+def test_a_transaction_that_holds_back_vacuum_is_reported(
     store_url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(health, "_LONG_TRANSACTION", "0 seconds")

@@ -1,4 +1,4 @@
-"""A Postgres URL means what it means to libpq, and what cannot be meant is refused without a word of its password."""
+"""A Postgres URL is parsed as libpq parses it, and an invalid one is refused without showing its password."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SECRET = "S3cr3t"
 
 @pytest.fixture(autouse=True)
 def plain(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
-    """An environment that says nothing of a database."""
+    """An environment without database settings."""
     for name in ("PGHOST", "PGPORT", "PGUSER", "PGDATABASE", "PGSERVICE", "PGSERVICEFILE", "PGCONNECT_TIMEOUT", "PGAPPNAME"):
         monkeypatch.delenv(name, raising=False)
     monkeypatch.setenv("HOME", str(tmp_path))
@@ -75,9 +75,9 @@ def test_unescaped_characters_in_options_are_accepted() -> None:
 def test_an_invalid_url_is_refused_and_its_password_is_not_reported(url: str) -> None:
     with pytest.raises(ConfigError) as refused:
         open_store(url)
-    told = [str(refused.value), str(refused.value.__cause__ or "")]
-    assert not [text for text in told if SECRET in text]
-    assert "URL" in told[0]
+    messages = [str(refused.value), str(refused.value.__cause__ or "")]
+    assert not [text for text in messages if SECRET in text]
+    assert "URL" in messages[0]
 
 
 @pytest.mark.parametrize(
@@ -88,7 +88,7 @@ def test_an_invalid_sqlite_url_is_refused_with_a_clear_error(url: str) -> None:
         open_store(url)
 
 
-def test_a_store_in_memory_has_a_url_of_its_own() -> None:
+def test_a_sqlite_memory_url_is_refused_and_the_error_names_the_memory_scheme() -> None:
     with pytest.raises(ConfigError, match="write memory://"):
         open_store("sqlite:///:memory:")
 
@@ -123,7 +123,7 @@ def test_an_invalid_sqlite_option_is_refused_by_name(option: str, value: object)
 
 
 @pytest.mark.parametrize(
-    ("url", "place"),
+    ("url", "location"),
     [
         ("postgresql://me@db1:5432,db2/shop", "db1:5432,db2/shop"),
         ("postgresql://me@db1,db2/shop?port=5433", "db1:5433,db2:5433/shop"),
@@ -132,8 +132,8 @@ def test_an_invalid_sqlite_option_is_refused_by_name(option: str, value: object)
         ("postgresql://[::1]:5433/shop", "[::1]:5433/shop"),
     ],
 )
-def test_messages_name_the_location(url: str, place: str) -> None:
-    assert read_url(url).location == place
+def test_messages_name_the_location(url: str, location: str) -> None:
+    assert read_url(url).location == location
 
 
 @pytest.fixture
@@ -156,7 +156,7 @@ def odd(postgres_server: PostgresServer) -> Iterator[str]:
 
 
 @pytest.mark.slow
-def test_a_password_of_odd_characters_is_that_password(postgres_server: PostgresServer, odd: str) -> None:
+def test_a_password_with_special_characters_is_accepted(postgres_server: PostgresServer, odd: str) -> None:
     with postgres_server.schema() as url:
         for escaped in (quote(odd, safe=""), quote(odd, safe="+#?")):
             with Rota(url.replace("postgres@", f"odd:{escaped}@")) as app:
@@ -177,7 +177,7 @@ def test_the_settings_of_a_service_file_are_not_overridden(
         schema = urlsplit(direct).query.rpartition("schema=")[2]
         with Rota(f"postgresql://?service=shop&schema={schema}") as app:
             app.send("x")
-            assert any(" till: " in said for said in postgres_server.backends().values())
+            assert any(" till: " in backend for backend in postgres_server.backends().values())
         read = read_url("postgresql://?service=shop")
         assert read.location == f"/nowhere,{postgres_server.directory}/postgres"
         assert read.known["connect_timeout"] == "7"

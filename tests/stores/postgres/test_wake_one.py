@@ -80,7 +80,9 @@ def test_a_job_wakes_one_worker_of_its_queue(store: Store, idle: Idle, monkeypat
 
 @pytest.mark.parametrize("reason", ["no channel", "scheduled job"])
 @pytest.mark.slow
-def test_older_workers_wake_all(store: Store, idle: Idle, monkeypatch: pytest.MonkeyPatch, reason: str) -> None:
+def test_all_workers_wake_for_a_scheduled_job_or_if_one_lacks_its_own_channel(
+    store: Store, idle: Idle, monkeypatch: pytest.MonkeyPatch, reason: str
+) -> None:
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", NEVER)
     channels = [idle(), idle(), idle(), idle(own_channel=reason != "no channel")]
     store.insert([new(delay=SECOND if reason == "scheduled job" else 0)])
@@ -137,5 +139,5 @@ def test_a_worker_that_becomes_busy_passes_its_wakeup_on(store: Store, idle: Idl
     idle(id="busy")
     store.insert([new()])
     other = idle()
-    store.set_idle("busy", False)
+    store.set_idle("busy", asleep=False)
     assert woken([other], 1) == [other]

@@ -1,4 +1,4 @@
-"""A Redis server of a module's own, for what its keys tell."""
+"""A Redis server for each test module, so that tests can inspect its keys."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A worker whose user lacks permissions does not begin, and says which."""
+"""A worker whose Redis user lacks permissions does not start, and reports the missing ones."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from support.redis_versions import FETCHING, NEWEST
 
 @pytest.mark.timeout(FETCHING)
 @pytest.mark.parametrize("version", ["redis-6.2", NEWEST])
-def test_each_command_of_the_scripts_is_asked_for_before_anything_is_written(version: str) -> None:
+def test_permission_for_each_script_command_is_checked_before_anything_is_written(version: str) -> None:
     texts = "".join(path.read_text() for path in Path(script_loader.__file__).parent.rglob("*.lua"))
     names = sorted({name.lower() for name in re.findall(r"call\('?([A-Z]+)\b", texts)} - {"time", "pubsub", "info"})
     with serving(version=version, users={"u": "on >p ~* &* +@all"}) as server, server.client() as admin:
@@ -32,7 +32,7 @@ def test_each_command_of_the_scripts_is_asked_for_before_anything_is_written(ver
         assert admin.keys() == before
 
 
-def test_a_worker_without_channels_ends_at_its_start() -> None:
+def test_a_worker_without_channel_permissions_exits_at_startup() -> None:
     with serving(users={"u": "on >p ~* resetchannels +@all"}) as server, Rota(server.url(user="u", password="p")) as app:
         worker = Worker(app)
         worker.start()

@@ -64,11 +64,11 @@ def retry_and_delete(store: Store, jobs: Sequence[str]) -> None:
 
 
 @pytest.mark.parametrize("remove", [delete_each, delete_all, cancel_and_prune, retry_and_delete])
-def test_when_the_last_job_is_gone_no_key_is_left_of_any(
+def test_removing_the_last_job_leaves_no_job_keys(
     store: Store, keys: Redis, remove: Callable[[Store, Sequence[str]], None]
 ) -> None:
     long = json.dumps([["x" * 5_000], {}])
-    store.declare([TaskRow("tests.task", "default", 0, 5)])
+    store.declare([TaskRow("tests.task", queue="default", priority=0, max_attempts=5)])
     store.pause("mail", now=NOW)
     worker = join(store)
     for outcome in ("succeeded", "failed", "cancelled", "again", "snoozed", "released"):
@@ -126,8 +126,8 @@ def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
 def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, keys: Redis) -> None:
     worker = join(store)
     jobs = pruned, deleted, discarded, orphaned = [running(store, worker) for _ in range(4)]
-    store.save_logs(worker, [LogRow(job.id, 1, 1, "[]") for job in jobs])
-    store.save_logs(worker, [LogRow(discarded.id, 1, 1, "")])
+    store.save_logs(worker, [LogRow(job.id, claim=1, attempt=1, data="[]") for job in jobs])
+    store.save_logs(worker, [LogRow(discarded.id, claim=1, attempt=1, data="")])
     for job in (pruned, deleted):
         finish(store, worker, job, Succeeded())
     change(store, Transition.DELETE, deleted.id)
@@ -137,11 +137,11 @@ def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, 
     assert (store.sweep_logs(100), keys.keys("*:log*")) == (1, [])
 
 
-def test_each_sweep_of_logs_goes_on_where_the_last_one_ended(store, keys: Redis) -> None:
+def test_each_sweep_of_logs_resumes_where_the_last_one_ended(store, keys: Redis) -> None:
     worker = join(store)
     put(store, *(new() for _ in range(200)))  # Redis scans a set of up to 128 members in one call
     jobs = claim(store, worker, 200)
-    store.save_logs(worker, [LogRow(job.id, 1, 1, "[]") for job in jobs])
+    store.save_logs(worker, [LogRow(job.id, claim=1, attempt=1, data="[]") for job in jobs])
     keys.delete(*keys.keys("*:job:*")[:100])
     assert sum(store.sweep_logs(20) for _ in range(30)) == 100
 
@@ -150,7 +150,7 @@ def test_each_sweep_of_logs_goes_on_where_the_last_one_ended(store, keys: Redis)
 def test_values_are_dumped_from_among_more_keys_than_one_scan_reads(store, keys: Redis) -> None:
     values, names = store.key_values(), {str(number) for number in range(30)}
     for name in names:
-        values.set(name, b"value", None)
+        values.set(name, b"value", keep=None)
     others = [f"other:{number}" for number in range(3_000)]
     keys.mset(dict.fromkeys(others, ""))
     dumped = {name for name, _, _ in values.dump()}

@@ -50,7 +50,7 @@ def test_another_hosts_certificate_is_refused(url: str, misnamed: tuple[RedisSer
 
 
 @pytest.mark.slow
-def test_the_primary_that_a_sentinel_names_is_checked_too(misnamed: tuple[RedisServer, Sentinel]) -> None:
+def test_the_certificate_of_the_primary_that_a_sentinel_names_is_checked(misnamed: tuple[RedisServer, Sentinel]) -> None:
     server, sentinel = misnamed
     url = f"{sentinel_url(sentinel, f':{SECRET}@localhost')}?ssl_ca_certs={server.authority}"
     with Rota(url) as app, pytest.raises(StoreUnavailable, match=r"is for another host .*mismatch"):
@@ -61,7 +61,7 @@ def test_the_primary_that_a_sentinel_names_is_checked_too(misnamed: tuple[RedisS
 @pytest.mark.parametrize(
     "query", ["ssl_ca_certs={}&ssl_check_hostname=false", "ssl_cert_reqs=none", "ssl_cert_reqs=none&ssl_check_hostname=true"]
 )
-def test_the_url_can_turn_the_checks_off(url: str, misnamed: tuple[RedisServer, Sentinel], query: str) -> None:
+def test_the_url_can_turn_certificate_checks_off(url: str, misnamed: tuple[RedisServer, Sentinel], query: str) -> None:
     with Rota(f"{url}?{query.format(misnamed[0].authority)}") as app:
         assert app.send("report").refresh().status == "queued"
 

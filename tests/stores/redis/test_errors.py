@@ -1,4 +1,4 @@
-"""What Redis refuses is told with what to do about it."""
+"""Errors from Redis are reported with their remedies."""
 
 from __future__ import annotations
 
@@ -36,30 +36,30 @@ def server() -> Iterator[RedisServer]:
         yield server
 
 
-def refused(url: str, kind: type[StoreError], told: str, **options: object) -> None:
-    with closing(open_store(url, **options)) as store, pytest.raises(kind, match=told) as error:
+def refused(url: str, kind: type[StoreError], message: str, **options: object) -> None:
+    with closing(open_store(url, **options)) as store, pytest.raises(kind, match=message) as error:
         store.open()
     assert "secret" not in str(error.value)
     assert "\n" not in str(error.value)
 
 
 @pytest.mark.parametrize(
-    ("user", "password", "told"),
+    ("user", "password", "message"),
     [
         ("", "wrong", "rejected the credentials .*: check the user and password in the URL"),
         ("nobody", "secret", "rejected the credentials .*: check the user and password in the URL"),
         ("elsewhere", "secret", "lacks permissions .*: let it run all commands of"),
     ],
 )
-def test_a_user_without_permissions_gets_the_remedy(server: RedisServer, user: str, password: str, told: str) -> None:
-    refused(server.url(user=user, password=password), StoreError, told)
+def test_a_user_without_permissions_gets_the_remedy(server: RedisServer, user: str, password: str, message: str) -> None:
+    refused(server.url(user=user, password=password), StoreError, message)
 
 
-def test_without_a_password_where_one_is_needed_the_user_is_refused(server: RedisServer) -> None:
+def test_a_missing_password_is_reported_as_rejected_credentials(server: RedisServer) -> None:
     refused(f"redis://127.0.0.1:{server.port}", StoreUnavailable, "rejected the credentials")
 
 
-def test_a_server_whose_commands_were_renamed_is_reported_without_what_it_was_sent() -> None:
+def test_a_renamed_command_is_reported_without_its_arguments() -> None:
     with serving(rename_command='EVALSHA ""') as server:
         refused(server.url(), StoreError, r"has no such command \(unknown command 'EVALSHA'\): .*renamed or disabled")
 
@@ -77,7 +77,7 @@ def test_a_command_that_is_refused_in_scripts_is_named(version: str) -> None:
         refused(server.url(user="few", password="secret"), StoreError, "lacks permissions .* on the keys and channels")
 
 
-def test_a_script_error_is_not_blamed_on_the_data_without_a_sign_of_that(server: RedisServer) -> None:
+def test_a_script_error_is_not_blamed_on_the_data_without_evidence(server: RedisServer) -> None:
     """Hosted services add commands to those that scripts may not call, and have errors of their own."""
     expected = {"redis.call('SAVE')": "refuses a command in scripts", "error('internal error')": "a script failed"}
     with server.client() as client:
@@ -87,7 +87,7 @@ def test_a_script_error_is_not_blamed_on_the_data_without_a_sign_of_that(server:
             assert message in str(translate(raised.value, "here"))
 
 
-def test_a_database_that_is_not_there_is_reported(server: RedisServer) -> None:
+def test_a_missing_database_is_reported(server: RedisServer) -> None:
     refused(server.url(database=99), StoreError, "has no such database .*: correct its number in the URL")
 
 
@@ -96,18 +96,18 @@ def test_a_closed_port_is_an_outage() -> None:
     refused("unix:///nowhere/redis.sock", StoreUnavailable, "cannot be reached .*check that it is running")
 
 
-def test_a_host_that_is_not_known_is_reported() -> None:
+def test_an_unknown_host_is_reported() -> None:
     refused("redis://no-such-host.invalid", StoreUnavailable, "cannot be resolved .*: correct it in the URL")
 
 
-@pytest.mark.parametrize("answer", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\x15\x03\x01\x00\x02\x02\x50"])
-def test_a_server_that_does_not_use_the_redis_protocol_is_reported(answer: bytes) -> None:
+@pytest.mark.parametrize("reply", [b"HTTP/1.1 400 Bad Request\r\n\r\n", b"\x15\x03\x01\x00\x02\x02\x50"])
+def test_a_server_that_does_not_use_the_redis_protocol_is_reported(reply: bytes) -> None:
     with socket.create_server(("127.0.0.1", 0)) as listener:
 
         def speak() -> None:
             with listener.accept()[0] as connection:
                 connection.recv(1_000)
-                connection.sendall(answer)
+                connection.sendall(reply)
                 connection.recv(1_000)  # until the other side has read it and left
 
         with ThreadPoolExecutor(1) as pool:
@@ -146,7 +146,7 @@ def test_a_hung_server_is_an_outage() -> None:
         eventually(lambda: store.queues() == [])
 
 
-def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> None:
+def test_a_full_server_refuses_new_jobs_and_lets_workers_finish_theirs() -> None:
     with serving() as server, closing(open_store(server.url())) as store:
         store.open()
         me, dead, gone = worker(store), worker(store), worker(store)
@@ -174,17 +174,17 @@ def test_a_server_without_memory_refuses_jobs_and_lets_workers_end_theirs() -> N
 
 
 @pytest.mark.slow
-def test_many_jobs_come_in_together_or_not_at_all_where_memory_runs_out_meanwhile(server: RedisServer) -> None:
+def test_a_bulk_insert_is_atomic_if_memory_runs_out_meanwhile(server: RedisServer) -> None:
     with closing(open_store(server.url(prefix="many"))) as store:
         store.open()
-        for room in (300_000, 1_500_000, 3_000_000):
-            server.set(maxmemory=server.info("memory")["used_memory"] + room, maxmemory_policy="noeviction")
+        for free_bytes in (300_000, 1_500_000, 3_000_000):
+            server.set(maxmemory=server.info("memory")["used_memory"] + free_bytes, maxmemory_policy="noeviction")
             try:
                 with suppress(StoreUnavailable):
-                    store.insert([job(f"{room}") for _ in range(5_000)])
+                    store.insert([job(f"{free_bytes}") for _ in range(5_000)])
             finally:
                 server.set(maxmemory=0)
-            assert len(store.claim(ClaimRequest(worker(store), (f"{room}",), 10_000))) in (0, 5_000)
+            assert len(store.claim(ClaimRequest(worker(store), (f"{free_bytes}",), 10_000))) in (0, 5_000)
 
 
 def test_a_replica_takes_no_writes(server: RedisServer) -> None:
@@ -214,12 +214,12 @@ def test_sentinels_that_do_not_know_the_service_are_distinguished_from_a_server_
 
 
 def test_a_sentinels_error_is_reported_without_the_drivers_settings(server: RedisServer) -> None:
-    told = rf"\(No master found for 'shop' : 127\.0\.0\.1:{server.port} - [^<]*\): .*sentinel_password in the URL"
-    refused(f"redis+sentinel://127.0.0.1:{server.port}/shop", StoreUnavailable, told)
+    message = rf"\(No master found for 'shop' : 127\.0\.0\.1:{server.port} - [^<]*\): .*sentinel_password in the URL"
+    refused(f"redis+sentinel://127.0.0.1:{server.port}/shop", StoreUnavailable, message)
 
 
 @pytest.mark.parametrize(
-    ("error", "kind", "told"),
+    ("error", "kind", "message"),
     [
         (redis.ResponseError("MISCONF Errors writing to the AOF file: No space left"), StoreUnavailable, "free disk"),
         (
@@ -247,20 +247,20 @@ def test_a_sentinels_error_is_reported_without_the_drivers_settings(server: Redi
     ],
     ids=lambda each: type(each).__name__ if isinstance(each, Exception) else None,
 )
-def test_an_error_has_the_servers_message(error: Exception, kind: type[StoreError], told: str) -> None:
+def test_an_error_has_the_servers_message(error: Exception, kind: type[StoreError], message: str) -> None:
     found = translate(error, "here")
     assert type(found) is kind
-    assert told in str(found)
+    assert message in str(found)
     assert "here" in str(found)
 
 
-def test_a_connection_of_the_callers_own_is_refused_with_what_to_do_instead(server: RedisServer) -> None:
+def test_enqueueing_on_the_callers_connection_is_refused_with_an_alternative(server: RedisServer) -> None:
     with closing(open_store(server.url())) as store, pytest.raises(NotSupported, match=r"enqueue after the commit"):
         store.dialect()
 
 
 @pytest.mark.parametrize("cut", [RedisServer.kill_clients, RedisServer.restart], ids=["cut off", "restarted"])
-def test_a_store_whose_connections_were_lost_goes_on(cut: Callable[[RedisServer], object]) -> None:
+def test_a_store_reconnects_after_losing_its_connections(cut: Callable[[RedisServer], object]) -> None:
     with serving() as server, Rota(server.url()) as app:
         first = app.send("task", 1)
         cut(server)
@@ -290,12 +290,14 @@ def job(queue: str = "default") -> NewJob:
 
 
 def worker(store: Store) -> str:
-    row = WorkerRow(new_id(), "w", "here", 1, None, ["task"], 8, 60 * SECOND, "1")
+    row = WorkerRow(
+        new_id(), name="w", host="here", pid=1, queues=None, tasks=["task"], concurrency=8, lease=60 * SECOND, version="1"
+    )
     store.join(row)
     return row.id
 
 
-def test_a_server_that_rejects_writes_is_critical_and_a_full_one_can_be_steered() -> None:
+def test_full_and_read_only_servers_are_critical_and_stop_workers_works_on_a_full_one() -> None:
     def critical() -> list[str]:
         return [each.name for each in app.check() if each.severity == "critical"]
 

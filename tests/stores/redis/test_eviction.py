@@ -1,4 +1,4 @@
-"""A server that deletes jobs gets none from outside a worker."""
+"""A server that may evict jobs refuses enqueues from outside a worker."""
 
 import asyncio
 
@@ -18,7 +18,7 @@ def severities(app):
     return {each.warning: each.severity for each in app.check() if each.warning in ("eviction", "evicts-jobs")}
 
 
-def test_an_enqueue_is_refused_until_the_server_is_repaired(server):
+def test_an_enqueue_is_refused_until_the_policy_is_noeviction(server):
     with Rota(server.url()) as app:
         task = app.task(name="invoice")(lambda: None)
         for call in (task.enqueue, lambda: asyncio.run(task.aenqueue()), lambda: task.using(key="k").post("note")):
@@ -29,7 +29,7 @@ def test_an_enqueue_is_refused_until_the_server_is_repaired(server):
         assert task.enqueue().status == "queued"
 
 
-def test_an_option_accepts_the_risk_and_running_jobs_go_on(server):
+def test_allow_eviction_accepts_the_risk_and_running_jobs_can_always_enqueue(server):
     with Rota(server.url(), allow_eviction=True) as sender:
         sender.send("parent")
     with Rota(server.url(allow_eviction="true")) as operator:

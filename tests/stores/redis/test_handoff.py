@@ -1,4 +1,4 @@
-"""A job that comes in while a worker sleeps is handed to it: claimed as it is added, and sent along with the ring."""
+"""A new job is handed to an idle worker: it is claimed as it is inserted, and sent with the notification."""
 
 from __future__ import annotations
 
@@ -49,7 +49,7 @@ def sleeper(store: Store) -> str:
 def offer(
     channel: WorkerChannel, worker: str, queues: tuple[str, ...] = ("default",), limit: int = 5, within: float = AWHILE
 ) -> bool:
-    """Fall asleep with a claim ready, for a moment; says whether something rang."""
+    """Wait briefly with an offer to claim, and return whether a notification arrived."""
     with closing(Wakeup()) as wakeup:
         return channel.wait(within, wakeup, ClaimRequest(worker, queues, limit))
 
@@ -63,7 +63,7 @@ def queued_now(store: Store) -> str:
 
 def test_a_job_with_a_limit_is_not_delivered(store: Store) -> None:
     worker, limited, plain = sleeper(store), new(task="limited", queue="other"), new()
-    request = ClaimRequest(worker, ("default", "other"), 5, plain_only=PlainOnly((), ("limited",), False))
+    request = ClaimRequest(worker, ("default", "other"), 5, plain_only=PlainOnly(names=(), tasks=("limited",), by_key=False))
     with open_channel(store) as channel, closing(Wakeup()) as wakeup:
         channel.wait(AWHILE, wakeup, request)
         put(store, limited)
@@ -103,14 +103,28 @@ def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: St
     elif obstacle == "cooldown":
         permits = (("api", ""),)
         store.finish(
-            busy, [Completion(running.id, running.claim, Succeeded(), 0, True, permits, permits, 60 * SECOND)], None, NOW
+            busy,
+            [
+                Completion(
+                    running.id,
+                    running.claim,
+                    Succeeded(),
+                    took=0,
+                    keep=True,
+                    permits=permits,
+                    cooldowns=permits,
+                    cooldown_for=60 * SECOND,
+                )
+            ],
+            None,
+            NOW,
         )
     with app, open_channel(store) as channel, closing(Wakeup()) as wakeup:
         channel.wait(AWHILE, wakeup, deliverable(worker, size=5))
         assert call.enqueue().status == ("running" if obstacle is None else "queued")
 
 
-def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_notification(store: Store) -> None:
+def test_a_job_is_claimed_on_insert_and_sent_with_the_notification(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -123,7 +137,7 @@ def test_a_job_is_claimed_as_it_comes_and_sent_along_with_the_notification(store
         assert state(store, job) is State.SUCCEEDED
 
 
-def test_a_lone_job_goes_to_one_sleeper_and_the_next_to_another(store: Store) -> None:
+def test_each_idle_worker_is_handed_one_job_per_offer(store: Store) -> None:
     one, two = sleeper(store), sleeper(store)
     with open_channel(store) as first, open_channel(store) as second:
         assert not offer(first, one)
@@ -134,7 +148,7 @@ def test_a_lone_job_goes_to_one_sleeper_and_the_next_to_another(store: Store) ->
         assert state(store, third) is State.QUEUED, "nobody offered to run it"
 
 
-def test_an_offer_is_for_the_queues_that_were_asked_for(store: Store) -> None:
+def test_an_offer_applies_only_to_the_requested_queues(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker, queues=("mail", "it's %s"))
@@ -142,7 +156,7 @@ def test_an_offer_is_for_the_queues_that_were_asked_for(store: Store) -> None:
         assert state(store, queued(store, queue="it's %s")) is State.RUNNING
 
 
-def test_a_job_is_not_handed_over_past_those_that_wait(store: Store) -> None:
+def test_a_job_is_not_handed_over_ahead_of_queued_jobs(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -153,7 +167,7 @@ def test_a_job_is_not_handed_over_past_those_that_wait(store: Store) -> None:
 @pytest.mark.parametrize(
     "options", [{"key": "k"}, {"context": "{}"}, {"delay": 1_000_000}, {"args": '["' + "x" * 5_000 + '"]'}]
 )
-def test_a_job_that_takes_more_than_a_plain_one_is_queued_or_scheduled(store: Store, options: dict[str, Any]) -> None:
+def test_a_job_with_a_key_context_delay_or_large_arguments_is_not_handed_over(store: Store, options: dict[str, Any]) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -162,7 +176,7 @@ def test_a_job_that_takes_more_than_a_plain_one_is_queued_or_scheduled(store: St
         assert notified(channel, SOON)
 
 
-def test_jobs_that_come_together_are_claimed_by_turns(store: Store) -> None:
+def test_jobs_inserted_together_are_queued_and_then_claimed(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -218,7 +232,7 @@ def test_a_worker_that_left_is_handed_nothing(store: Store) -> None:
         assert state(store, queued(store)) is State.QUEUED
 
 
-def test_a_turn_takes_the_offer_back(store: Store) -> None:
+def test_a_claim_withdraws_the_workers_offer(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -227,7 +241,7 @@ def test_a_turn_takes_the_offer_back(store: Store) -> None:
         assert state(store, queued(store)) is State.QUEUED
 
 
-def test_a_pause_takes_all_offers_back(store: Store) -> None:
+def test_a_pause_withdraws_all_offers(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -236,7 +250,7 @@ def test_a_pause_takes_all_offers_back(store: Store) -> None:
 
 
 def test_a_worker_that_stops_claiming_withdraws_its_offer(store: Store) -> None:
-    """As a worker does that was stopped, while its bodies end."""
+    """A stopped worker does this while its running jobs finish."""
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -271,7 +285,7 @@ def test_a_job_handed_to_a_workers_earlier_registration_is_not_run(store: Store)
         assert next_result(channel).claimed == []
 
 
-def test_nothing_is_left_of_offers(store: Store, redis_server: RedisServer) -> None:
+def test_the_offers_key_is_deleted_when_the_only_worker_leaves(store: Store, redis_server: RedisServer) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert not offer(channel, worker)
@@ -321,7 +335,7 @@ def test_a_worker_offers_once_for_each_job(store: Store, redis_server: RedisServ
     assert scripts.count("offer") <= 30
 
 
-def test_an_outcome_keeps_the_offer_that_stands(store: Store) -> None:
+def test_an_outcome_keeps_the_workers_existing_offer(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:
         assert isinstance(channel, RedisChannel)

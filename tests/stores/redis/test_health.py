@@ -1,4 +1,4 @@
-"""What a Redis server is set up with that would lose jobs is told."""
+"""Health checks report the Redis settings that can lose jobs."""
 
 from __future__ import annotations
 
@@ -29,12 +29,12 @@ def store(server: RedisServer) -> Iterator[Store]:
         yield store
 
 
-def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
+def test_a_durable_server_causes_no_warning(store: Store) -> None:
     assert store.health().warnings == []
 
 
 @pytest.mark.parametrize(
-    ("wrong", "right", "told"),
+    ("wrong", "right", "message"),
     [
         ({"maxmemory_policy": "allkeys-lru"}, {"maxmemory_policy": "noeviction"}, "silently evicts jobs"),
         ({"maxmemory_policy": "allkeys-random"}, {"maxmemory_policy": "noeviction"}, "maxmemory-policy is allkeys-random"),
@@ -44,7 +44,7 @@ def test_a_server_that_keeps_jobs_is_not_warned_of(store: Store) -> None:
     ],
 )
 def test_settings_that_lose_or_refuse_jobs_are_reported(
-    server: RedisServer, store: Store, wrong: dict[str, str], right: dict[str, str], told: str
+    server: RedisServer, store: Store, wrong: dict[str, str], right: dict[str, str], message: str
 ) -> None:
     store.open()  # a full server refuses to create a store
     server.set(**wrong)
@@ -53,7 +53,7 @@ def test_settings_that_lose_or_refuse_jobs_are_reported(
     finally:
         server.set(**right)
     [warning] = [text for text in health.warnings if health.names[text] != "memory-full"]
-    assert told in warning
+    assert message in warning
     assert warning in health.names
 
 
@@ -71,7 +71,7 @@ def test_a_volatile_policy_evicts_no_job_and_is_no_problem(policy: str) -> None:
         assert app.get(job.id).status == "queued"
 
 
-def test_a_server_that_keeps_its_settings_to_itself_is_not_suspected(server: RedisServer) -> None:
+def test_hidden_settings_cause_no_warning_of_their_own(server: RedisServer) -> None:
     server.set(appendonly="no")
     try:
         with closing(open_store(server.url(user="hosted", password="any"))) as store:

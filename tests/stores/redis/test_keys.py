@@ -1,4 +1,4 @@
-"""Every key of a store in Redis has an owner: a job, a worker, a limit, a schedule or an operator. With its owner it goes."""
+"""Every Redis key belongs to a job, a worker, a limit, a schedule or an operator, and is deleted with its owner."""
 
 from __future__ import annotations
 
@@ -61,8 +61,8 @@ def check_owners(keys: Redis, store: Store) -> None:
     """That each key is one of those that are known, and that its owner is there."""
     jobs = {row.id.replace("-", "") for row in store.find(Filter(), 100_000)}
     workers = {worker.id for worker in store.workers()}
-    partitions = {f"{room.name}\0{room.key}" for room in store.partitions()}
-    limits = {room.partition("\0")[0] for room in partitions}
+    partitions = {f"{partition.name}\0{partition.key}" for partition in store.partitions()}
+    limits = {partition.partition("\0")[0] for partition in partitions}
     of_jobs = names(keys, "(job|texts|attempts):.*")
     assert {name.partition(":")[2] for name in of_jobs} == jobs
     assert {name.partition(":")[2] for name in names(keys, "running:.*")} <= workers
@@ -74,7 +74,7 @@ def check_owners(keys: Redis, store: Store) -> None:
     )
 
 
-class Bodies:
+class Tasks:
     """Tasks that end in every way."""
 
     def __init__(self, app: Rota, go: threading.Event) -> None:
@@ -115,8 +115,15 @@ class Bodies:
 
 def dead_workers(store: Store) -> list[str]:
     """Who claimed jobs and died, who slept and died, and who left."""
-    store.insert([NewJob(new_id(), "good", "gone", '{"number":"z"}', key=f"dead {number}") for number in range(60)])
-    rows = [WorkerRow(new_id(), "w", "h", 1, ["gone"], ["good"], 8, 600 * SECOND, "1") for _ in range(30)]
+    store.insert(
+        [NewJob(new_id(), task="good", queue="gone", args='{"number":"z"}', key=f"dead {number}") for number in range(60)]
+    )
+    rows = [
+        WorkerRow(
+            new_id(), name="w", host="h", pid=1, queues=["gone"], tasks=["good"], concurrency=8, lease=600 * SECOND, version="1"
+        )
+        for _ in range(30)
+    ]
     for number, row in enumerate(rows):
         store.join(row)
         store.claim(ClaimRequest(row.id, ("gone",), 2))
@@ -170,20 +177,20 @@ def unfinished(app: Rota) -> set[tuple[str, str]]:
     return {(count.queue, count.state.value) for count in app.stats().counts if not count.state.final}
 
 
-def test_the_key_of_schedules_goes_with_the_last_of_them(keys: Redis, store: Store) -> None:
+def test_the_schedules_key_is_deleted_with_the_last_schedule(keys: Redis, store: Store) -> None:
     store.put_schedules([(None, DUE)])
     check_owners(keys, store)
-    store.prune({}, 1, DUE.keep_until + 1)
+    store.prune({}, limit=1, now=DUE.keep_until + 1)
     assert names(keys) == {"version"}
 
 
 @pytest.mark.full
-def test_after_a_busy_day_and_its_purge_nothing_is_left_of_jobs_workers_and_limits(
+def test_purging_after_a_mixed_workload_leaves_no_keys_of_jobs_workers_or_limits(
     server: RedisServer, store: Store, keys: Redis
 ) -> None:
     go = threading.Event()
     with Rota(server.url()) as app:
-        Bodies(app, go)
+        Tasks(app, go)
         with working(app, concurrency=16):
             a_busy_day(app, store, keys, go)
         check_owners(keys, store)
@@ -194,16 +201,16 @@ def test_after_a_busy_day_and_its_purge_nothing_is_left_of_jobs_workers_and_limi
         assert names(keys, OF_STATES + "|(job|texts|attempts):.*") == set()
         lasting = names(keys, "history:.*") | {"version", "tasks"}
         assert names(keys) <= names(keys, OF_LIMITS) | lasting  # rate limits remember their last start
-        app.store.prune({}, 1, store.health().now + DAY)
+        app.store.prune({}, limit=1, now=store.health().now + DAY)
         assert names(keys) == lasting
 
 
-def test_days_that_are_alike_leave_no_more_than_the_first(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_keys_do_not_accumulate_over_repeated_workloads(server: RedisServer, store: Store, keys: Redis) -> None:
     """Other jobs, workers and tenants each day, with what is kept kept."""
     sizes = []
     for day in range(3):
         with Rota(server.url(), history=False) as app:  # the history grows for 30 days, by design
-            Bodies(app, threading.Event())
+            Tasks(app, threading.Event())
             with working(app, concurrency=16):
                 app.named("good").enqueue_many([(number,) for number in range(500)])
                 app.named("narrow").enqueue_many([(f"{day} {number % 30}",) for number in range(100)])
@@ -216,7 +223,7 @@ def test_days_that_are_alike_leave_no_more_than_the_first(server: RedisServer, s
                 pass
             store.change(Transition.DELETE, [row.id for row in store.find(Filter((State.QUEUED,)), 1_000)])
             app.purge(succeeded=0, failed=0, cancelled=0)
-            app.store.prune({}, 1, store.health().now + DAY)
+            app.store.prune({}, limit=1, now=store.health().now + DAY)
         sizes.append((len(names(keys)), sum(each for each in members(keys).values())))
     assert sizes == [sizes[0]] * 3
 
@@ -240,14 +247,14 @@ def documented() -> dict[str, int]:
     ("name", "argument"),
     [("a job of one small argument", 123_456), only_full("a job of one text of 1,000 characters", "x" * 1_000)],
 )
-def test_a_job_weighs_what_the_guide_reports(store: Store, keys: Redis, name: str, argument: object) -> None:
-    """To a tenth: how much room the server keeps for more keys goes by how many there are."""
+def test_a_job_weighs_as_many_bytes_as_documented(store: Store, keys: Redis, name: str, argument: object) -> None:
+    """Within 10 %, because the memory that the server reserves for more keys depends on their number."""
 
     def weight() -> int:
         return int(keys.info("memory")["used_memory"])
 
     eventually(lambda: keys.info("memory")["lazyfree_pending_objects"] == 0)  # of the test before
-    put(store, NewJob(new_id(), "tasks.send_receipt", "default", "[[],{}]"))
+    put(store, NewJob(new_id(), task="tasks.send_receipt", queue="default", args="[[],{}]"))
     worker = join(store)
     claim(store, worker)
     before = weight()

@@ -1,4 +1,4 @@
-"""Limits in Redis: what a claim costs beside much that is held, what comes between its steps, and nothing left over."""
+"""Limits in Redis: the cost of a claim with many held jobs, changes during a claim, and the cleanup of keys."""
 
 from __future__ import annotations
 
@@ -62,11 +62,11 @@ class Meanwhile:
 
 
 def taken(store: Store, worker: str, limits: DeclaredLimits, happens: Callable[[], None]) -> list[str]:
-    ask = ClaimRequest(worker, ("default",), 10, 10)
+    ask = ClaimRequest(worker, ("default",), limit=10, slots=10)
     return ids(store.admit(ask, Meanwhile(limits, happens), now=NOW).claimed)
 
 
-def test_a_size_that_is_set_while_a_claim_is_under_way_counts_for_it(store: Store) -> None:
+def test_a_limit_that_is_changed_during_a_claim_applies_to_that_claim(store: Store) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(9)))
     four = mail(concurrency=4)
@@ -75,7 +75,7 @@ def test_a_size_that_is_set_while_a_claim_is_under_way_counts_for_it(store: Stor
     assert len(taken(store, worker, four, lambda: store.set_limit(MAIL, None, now=NOW))) == 2
 
 
-def test_a_job_that_moves_while_a_claim_is_under_way_is_passed_over(store: Store) -> None:
+def test_a_job_that_changes_state_during_a_claim_is_skipped(store: Store) -> None:
     worker, other = join_worker(store), join_worker(store)
     jobs = [job() for _ in range(4)]
     put(store, *jobs)
@@ -89,7 +89,7 @@ def test_a_job_that_moves_while_a_claim_is_under_way_is_passed_over(store: Store
     assert limit_row(store, MAIL).running == 2
 
 
-def test_a_worker_that_is_taken_for_dead_while_it_claims_gets_nothing(store: Store) -> None:
+def test_a_worker_that_is_removed_during_its_claim_gets_no_job(store: Store) -> None:
     worker = join_worker(store)
     put(store, job())
     assert taken(store, worker, ONE, lambda: store.leave(worker, now=NOW)) == []
@@ -109,7 +109,7 @@ def test_a_claims_cost_does_not_grow_with_the_number_of_held_jobs(store: Store, 
         assert len(admit(store, worker, EACH_TENANT, slots=1).claimed) == 1
         return sum(stat["calls"] for name, stat in keys.info("commandstats").items() if not name.startswith("cmdstat_config"))
 
-    assert cost(1, MANY) <= cost(2, 50)
+    assert cost(1, MANY) <= cost(tenant=2, held=50)
 
 
 def hold_all(store: Store, worker: str) -> None:
@@ -127,7 +127,7 @@ def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, keys: Red
         hold_all(store, worker)
     store.pause(pause_name("post"), now=NOW)
     put(store, *(job(fair=key) for key in "012" for _ in range(10)))
-    request = ClaimRequest(worker, ("default",), 4, 4, skip_tasks=SKIP, rotation=Rotation(True))
+    request = ClaimRequest(worker, ("default",), limit=4, slots=4, skip_tasks=SKIP, rotation=Rotation(by_key=True))
 
     def run() -> str | None:
         [claimed] = store.admit(request, SHARED, NOW).claimed
@@ -143,7 +143,7 @@ def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, keys: Red
 
 @pytest.mark.slow
 @pytest.mark.parametrize("replaces", [False, True])
-def test_a_job_that_joins_skipped_ones_is_claimed_at_once(store: Store, keys: Redis, replaces: bool) -> None:
+def test_a_job_inserted_among_skipped_jobs_is_claimed_at_once(store: Store, keys: Redis, replaces: bool) -> None:
     request = ClaimRequest(join_worker(store), ("default",), 5, skip_tasks=SKIP)
     jobs = [job("mail" if number in (MANY // 2, MANY) else "post") for number in range(MANY + 1)]
     middle = jobs.pop(MANY // 2)
@@ -156,7 +156,7 @@ def test_a_job_that_joins_skipped_ones_is_claimed_at_once(store: Store, keys: Re
     assert ids(store.claim(request, NOW)) == [middle.id]
     assert replaces or keys.info("stats")["keyspace_hits"] < MANY // 2
     assert keys.keys("*:spans*")
-    store.prune({}, 10, now=NOW + 60 * MINUTE)
+    store.prune({}, limit=10, now=NOW + 60 * MINUTE)
     assert not keys.keys("*:spans*")
 
 
@@ -172,7 +172,7 @@ def test_a_held_job_starts_as_soon_as_the_pause_of_its_task_ends(store: Store, t
     assert len(admit_all(store, worker, SHARED, NOW + SECOND)) == 1
 
 
-def test_a_partition_frees_as_many_as_it_has_permits_for_however_many_it_holds(store: Store, keys: Redis) -> None:
+def test_a_partition_releases_only_as_many_held_jobs_as_it_has_free_permits(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(MANY)))
     claims = admit_all(store, worker, mail(concurrency=3))
@@ -204,26 +204,26 @@ def test_more_partitions_than_one_step_reads_are_reported_and_pruned(store: Stor
     assert [each.key for each in partitions] == sorted(f"{number}" for number in range(1_200))
     assert {each.started_at for each in partitions} == {NOW}
     store.finish(worker, [completion_of(each) for each in claims], now=NOW)
-    store.prune({}, 1, now=NOW + 600 * MINUTE)
+    store.prune({}, limit=1, now=NOW + 600 * MINUTE)
     assert store.partitions() == []
 
 
-def test_a_partition_that_still_holds_jobs_is_not_pruned_and_goes_later(store: Store) -> None:
+def test_a_partition_is_pruned_only_once_it_holds_no_jobs(store: Store) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     jobs = [job(), job()]
     put(store, *jobs)
     limits = mail(rate="1/m")
     [claimed] = admit_all(store, worker, limits)
     store.finish(worker, [completion_of(claimed)], now=NOW)
-    store.prune({}, 10, now=NOW + 600 * MINUTE)
+    store.prune({}, limit=10, now=NOW + 600 * MINUTE)
     assert [each.held for each in store.partitions()] == [1]
     change(store, Transition.DELETE, jobs[1].id)
-    store.prune({}, 10, now=NOW + 1_200 * MINUTE)
+    store.prune({}, limit=10, now=NOW + 1_200 * MINUTE)
     assert store.partitions() == []
 
 
 @pytest.mark.slow
-def test_nothing_is_left_of_limits_once_their_jobs_are_gone(store: Store, keys: Redis) -> None:
+def test_limits_leave_no_keys_once_their_jobs_are_gone(store: Store, keys: Redis) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     limits = DeclaredLimits(
         {

@@ -1,4 +1,4 @@
-"""Thousands of lost jobs: they come back in steps of which none is long, and others are served in between."""
+"""Thousands of lost jobs are rescued in short steps, and other jobs run between the steps."""
 
 from __future__ import annotations
 
@@ -35,10 +35,15 @@ def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
 
 
 def lose(store: Store, many: int) -> dict[State, int]:
-    """Have a worker claim so many jobs and die; answer what is to become of them."""
-    jobs = [NewJob(new_id(), "lost", "gone", "[[],{}]", max_attempts=1 if number < LAST else 5) for number in range(many)]
+    """Have a worker claim this many jobs and die. Return the states that a rescue should give them."""
+    jobs = [
+        NewJob(new_id(), task="lost", queue="gone", args="[[],{}]", max_attempts=1 if number < LAST else 5)
+        for number in range(many)
+    ]
     store.insert(jobs)
-    row = WorkerRow(new_id(), "w", "here", 1, None, ["lost"], 8, 600 * SECOND, "1")
+    row = WorkerRow(
+        new_id(), name="w", host="here", pid=1, queues=None, tasks=["lost"], concurrency=8, lease=600 * SECOND, version="1"
+    )
     store.join(row)
     while store.claim(ClaimRequest(row.id, ("gone",), 1_000)):
         pass
@@ -57,10 +62,12 @@ def work_of(keys: Redis) -> tuple[int, int]:
     return sum(each["calls"] for each in keys.info("commandstats").values()), keys.info("stats")["keyspace_hits"]
 
 
-def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store, keys: Redis) -> None:
+def test_a_rescue_step_runs_only_a_few_commands_per_job(store: Store, keys: Redis) -> None:
     """However many are still to come, and jobs that come in meanwhile are claimed between two steps."""
     wanted = lose(store, MANY)
-    other = WorkerRow(new_id(), "w", "here", 1, None, ["task"], 8, 600 * SECOND, "1")
+    other = WorkerRow(
+        new_id(), name="w", host="here", pid=1, queues=None, tasks=["task"], concurrency=8, lease=600 * SECOND, version="1"
+    )
     store.join(other)
     most = Counter[str]()
     lost = Counter[State]()
@@ -71,7 +78,7 @@ def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store
         assert 0 < len(rescued.lost) <= STEP
         most |= Counter(commands=commands, looks=looks)
         lost.update(each.state for each in rescued.lost)
-        new = NewJob(new_id(), "task", "default", "[[],{}]")
+        new = NewJob(new_id(), task="task", queue="default", args="[[],{}]")
         store.insert([new])
         assert [claimed.id for claimed in store.claim(ClaimRequest(other.id, ("default",), 10))] == [new.id]
     assert lost == wanted == states(store)
@@ -81,7 +88,7 @@ def test_no_step_does_more_than_a_few_commands_for_each_of_its_jobs(store: Store
     assert [worker.id for worker in store.workers()] == [other.id]
 
 
-def test_a_worker_that_takes_them_back_keeps_its_lease_and_goes_on_with_others(
+def test_a_worker_keeps_its_lease_and_runs_other_jobs_during_a_large_rescue(
     server: RedisServer, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     wanted = lose(store, MANY)

@@ -1,4 +1,4 @@
-"""The Lua scripts: each is whole with what it has of the prelude, and none does what an old or a clustered server forbids."""
+"""Each Lua script includes the prelude definitions that it needs, and works on old and clustered servers."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_redis_loads_each_script_under_the_digest_of_its_text(server: RedisServe
 
 @pytest.mark.slow
 def test_a_script_defines_every_name_before_using_it() -> None:
-    """Lua would take it for a global variable, of which there are none, and would only tell where it comes to it."""
+    """Lua would treat an undefined name as a global variable, and fail only when it reaches that line."""
     assert {name: lacking for name in NAMES if (lacking := unmade(script(name).text.decode()))} == {}
 
 
@@ -63,12 +63,12 @@ def test_a_script_with_stages_defines_each_name_once(name: str) -> None:
     assert sorted(names) == sorted(set(names))
 
 
-def test_a_name_that_is_made_nowhere_is_found() -> None:
+def test_the_check_for_undefined_names_finds_variables_and_functions() -> None:
     assert unmade("local known = 1\nreturn known + UNKNOWN + unknown(known)") == ["UNKNOWN", "unknown"]
     assert unmade("function Links.load() end\nreturn Links.load() + Links.save()") == ["Links.save"]
 
 
-def test_every_key_begins_with_the_base() -> None:
+def test_every_key_begins_with_the_stores_prefix() -> None:
     for name in NAMES:
         text = script(name).text.decode()
         assert "KEYS[2]" not in text, name

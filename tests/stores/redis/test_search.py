@@ -1,4 +1,4 @@
-"""Looking at many jobs in Redis: each way finds the same, no step keeps the server for long, and nothing is left over."""
+"""Searches and counts over many jobs in Redis are correct, and no script blocks the server for long."""
 
 from __future__ import annotations
 
@@ -69,22 +69,22 @@ def test_every_filter_finds_its_jobs_newest_first_in_a_large_store(store: Store,
                 assert ids(store.find(which, 5_000, LAST)) == expected, which
                 at = len(expected) // 2
                 assert not expected or ids(store.find(which, 40, expected[at])) == expected[at + 1 :][:40], which
-    told = keys.info("commandstats")
-    assert {"cmdstat_zrevrangebylex", "cmdstat_zscan", "cmdstat_zrange"} <= told.keys()  # all three ways were gone
+    command_stats = keys.info("commandstats")
+    assert {"cmdstat_zrevrangebylex", "cmdstat_zscan", "cmdstat_zrange"} <= command_stats.keys()  # all three ways were gone
 
 
-def test_pages_through_a_state_that_is_far_from_the_newest_join(store: Store) -> None:
+def test_paging_through_a_state_behind_many_newer_jobs_returns_each_job_once(store: Store) -> None:
     worker = join(store)
     work(store, worker, 1_500, Failed(BROKEN))
     work(store, worker, 4_000, Succeeded())
-    told: list[str] = []
+    paged_ids: list[str] = []
     before = None
     while page := store.find(Filter((State.FAILED,)), 400, before):
-        told += ids(page)
+        paged_ids += ids(page)
         before = page[-1].id
-    assert told == sorted(told, reverse=True)
-    assert len(set(told)) == len(told) == 1_500
-    assert {each.state for each in store.get(told)} == {State.FAILED}
+    assert paged_ids == sorted(paged_ids, reverse=True)
+    assert len(set(paged_ids)) == len(paged_ids) == 1_500
+    assert {each.state for each in store.get(paged_ids)} == {State.FAILED}
 
 
 def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_ones(store_url: str, keys: Redis) -> None:
@@ -103,7 +103,7 @@ def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_one
         assert ids(app.store.find(which, 10, waiting.id)) == [started.id]
 
 
-def test_very_long_jobs_come_in_several_returns_and_are_one_page(store: Store) -> None:
+def test_a_page_of_very_large_jobs_is_assembled_from_several_replies(store: Store) -> None:
     jobs = [new(args=json.dumps([["x" * 1_000_000], {}])) for _ in range(12)]
     for job in jobs:
         put(store, job)
@@ -133,18 +133,18 @@ def test_an_unfinished_job_is_not_missed_while_it_changes_its_state(store: Store
     assert all(seen)
 
 
-def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Store, keys: Redis) -> None:
+def test_the_jobs_of_an_unknown_worker_are_found_and_counted(store: Store, keys: Redis) -> None:
     worker = join(store)
     claimed = running(store, worker, queue="mail")
     moved = ExportedJob(row(store, claimed.id))
     store.leave(worker, now=NOW)
     change(store, Transition.DELETE, claimed.id)
-    lock = TransferLock("1", "there", "here", NOW, leaving=False)
+    lock = TransferLock("1", source="there", target="here", at=NOW, leaving=False)
     store.acquire_transfer_lock(lock)
     assert store.load("1", [moved], now=NOW) == 1
     store.release_transfer_lock(lock)
     assert store.unfinished() == [Unfinished("mail", State.RUNNING, worker, 1, NOW)]
-    assert store.counts() == [Count("mail", "tests.task", State.RUNNING, 1, NOW)]
+    assert store.counts() == [Count("mail", "tests.task", State.RUNNING, jobs=1, oldest=NOW)]
     assert ids(store.find(Filter((State.RUNNING,)), 10)) == ids(store.find(Filter(worker=worker), 10)) == [claimed.id]
     join(store, id=worker)
     assert store.unfinished() == [Unfinished("mail", State.RUNNING, worker, 1, NOW)]
@@ -153,12 +153,12 @@ def test_the_jobs_of_a_worker_that_is_not_known_are_found_and_counted(store: Sto
     assert left(keys) == {"{rota}:version"}
 
 
-def test_counts_and_the_oldest_of_each_kind_are_as_every_job_reports(store: Store) -> None:
+def test_counts_and_oldest_times_match_the_stored_jobs(store: Store) -> None:
     rows = crowded(store).values()
     expected = Counter((each.queue, each.task, each.state) for each in rows)
-    told = store.counts()
-    assert {(each.queue, each.task, each.state): each.jobs for each in told} == expected
-    for count in told:
+    counts = store.counts()
+    assert {(each.queue, each.task, each.state): each.jobs for each in counts} == expected
+    for count in counts:
         dues = [each.due for each in rows if (each.queue, each.task, each.state) == (count.queue, count.task, count.state)]
         assert count.state.final or count.oldest == min(dues), count
     unfinished = {(each.queue, each.state, each.worker): (each.jobs, each.oldest) for each in store.unfinished()}
@@ -279,19 +279,19 @@ def watched(server: RedisServer) -> Iterator[list[Script]]:
         yield scripts
         with server.client() as other:
             other.echo("that was all")
-        while "that was all" not in (said := str(monitor.connection.read_response())):
-            _, _, told = said.partition("] ")
-            name = told.partition(" ")[0].strip('"').upper()
+        while "that was all" not in (line := str(monitor.connection.read_response())):
+            _, _, command = line.partition("] ")
+            name = command.partition(" ")[0].strip('"').upper()
             if name == "EVALSHA":
                 scripts.append(Script())
-            elif name == "SCRIPT":  # the server did not know the last one, and is told it
+            elif name == "SCRIPT":  # the server did not have the last script, so it is loaded
                 scripts.pop()
-            elif re.match(r"[\d.]+ \[\d+ lua\]", said):
+            elif re.match(r"[\d.]+ \[\d+ lua\]", line):
                 scripts[-1].commands += 1
                 if name in ("GET", "MGET"):
-                    scripts[-1].jobs += told.count(":job:")
+                    scripts[-1].jobs += command.count(":job:")
                 elif name not in ("MSET", "DEL"):
-                    scripts[-1].members += told.count(" ")
+                    scripts[-1].members += command.count(" ")
 
 
 def test_hundreds_of_changes_are_each_reported_in_order(store: Store) -> None:
@@ -299,5 +299,5 @@ def test_hundreds_of_changes_are_each_reported_in_order(store: Store) -> None:
     put(store, *jobs)
     asked = [job.id for job in jobs[::-1]] + [jobs[0].id]
     assert [each.id for each in store.change(Transition.CANCEL, asked, now=NOW)] == asked
-    told = store.change(Transition.DELETE, asked, now=NOW)
-    assert [(each.id, each.before, each.after) for each in told] == [(id, State.CANCELLED, None) for id in asked]
+    changes = store.change(Transition.DELETE, asked, now=NOW)
+    assert [(each.id, each.before, each.after) for each in changes] == [(id, State.CANCELLED, None) for id in asked]

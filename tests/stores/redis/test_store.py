@@ -1,4 +1,4 @@
-"""What is Redis's own: keys that nobody needs are gone, servers forget scripts, and jobs are small."""
+"""Behaviour specific to Redis: the cleanup of keys, flushed scripts, layout versions and connections."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def left(keys: Redis) -> set[str]:
     ids=["plain", "with a key", "with a key while it waits", "with a context", "with long arguments", "with a priority"],
 )
 def test_a_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis, outcome: str, options: dict[str, object]) -> None:
-    store.declare([TaskRow("tests.task", "default", 0, 5)])
+    store.declare([TaskRow("tests.task", queue="default", priority=0, max_attempts=5)])
     worker = join(store)
     job = running(store, worker, **options)
     store.heartbeat(worker, [Report(job.id, job.claim, json.dumps({"note": "y" * 5_000}))], now=NOW)
@@ -71,7 +71,7 @@ def test_a_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis, outcome
     assert left(keys) == LASTING
 
 
-def test_a_plain_job_that_is_not_kept_leaves_no_key_either(store: Store, keys: Redis) -> None:
+def test_a_plain_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis) -> None:
     worker = join(store)
     assert finish(store, worker, running(store, worker), OUTCOMES["succeeded"], keep=False)
     store.leave(worker, now=NOW)
@@ -96,7 +96,7 @@ def test_keys_of_another_prefix_are_left_alone(server: RedisServer, store: Store
     assert {key.partition(":")[0] for key in left(keys)} == {"{rota}", "{other}"}
 
 
-def test_scripts_are_loaded_again_after_the_server_forgot_them(store: Store, keys: Redis) -> None:
+def test_scripts_are_reloaded_after_a_script_flush(store: Store, keys: Redis) -> None:
     worker = join(store)
     first = queued(store)
     keys.script_flush()
@@ -127,7 +127,7 @@ def test_replies_that_arrive_together_are_read_in_order(store: Store) -> None:
         assert [next_result(channel).claimed[0].id for _ in range(2)] == jobs
 
 
-def test_jobs_whose_keys_somebody_deleted_keep_nobody_from_working(store: Store, keys: Redis) -> None:
+def test_jobs_whose_keys_were_deleted_block_no_promotion_claim_or_rescue(store: Store, keys: Redis) -> None:
     worker = join(store)
     gone, late, there = queued(store), queued(store, delay=5), queued(store)
     for id in (gone, late):
@@ -139,7 +139,7 @@ def test_jobs_whose_keys_somebody_deleted_keep_nobody_from_working(store: Store,
     assert store.workers() == []
 
 
-def test_a_store_that_was_emptied_is_one_without_jobs(store: Store, keys: Redis) -> None:
+def test_a_flushed_store_works_as_an_empty_one(store: Store, keys: Redis) -> None:
     worker = join(store)
     job = running(store, worker)
     keys.flushall()
@@ -148,7 +148,7 @@ def test_a_store_that_was_emptied_is_one_without_jobs(store: Store, keys: Redis)
     assert state(store, queued(store)) is State.QUEUED
 
 
-def test_a_newer_layout_is_refused_where_this_rota_does_not_know_it(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_a_newer_layout_is_refused_only_if_it_is_incompatible(server: RedisServer, store: Store, keys: Redis) -> None:
     worker = join(store)
     keys.hset("{rota}:version", mapping={"version": 99, "needs": 1})
     with closing(open_store(server.url())) as other:
@@ -175,7 +175,7 @@ def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, key
         store.open()
 
 
-def test_the_steps_that_make_the_layout_are_commands(server: RedisServer, keys: Redis) -> None:
+def test_the_printed_schema_is_a_command_that_creates_the_layout(server: RedisServer, keys: Redis) -> None:
     with closing(open_store(server.url(), migrate=False)) as store:
         [(_, text)] = store.schema()
         command, key, *fields = text.replace('"', "").split()
@@ -183,7 +183,7 @@ def test_the_steps_that_make_the_layout_are_commands(server: RedisServer, keys: 
         store.open()
 
 
-def test_long_texts_come_back_whatever_becomes_of_their_job(store: Store) -> None:
+def test_long_texts_are_preserved_through_every_outcome(store: Store) -> None:
     worker = join(store)
     long = {name: json.dumps([name * 2_000]) for name in ("args", "context", "progress", "result", "reason")}
     id = queued(store, args=long["args"], context=long["context"])
@@ -212,9 +212,9 @@ def test_a_time_at_the_end_of_the_calendar_is_kept_to_the_microsecond(store: Sto
     [changed] = store.edit(Edit(run_at=last), [far], now=NOW)
     assert changed.after is State.SCHEDULED
     assert (row(store, near).due, row(store, far).due) == (last - 1, last)
-    wholes = store.dump(None, 10)
+    wholes = store.dump(after=None, limit=10)
     store.change(Transition.DELETE, [near, far], now=NOW)
-    lock = TransferLock("a move", "there", "here", NOW, leaving=False)
+    lock = TransferLock("a move", source="there", target="here", at=NOW, leaving=False)
     store.acquire_transfer_lock(lock)
     assert store.load(lock.id, wholes, now=NOW) == 2
     store.release_transfer_lock(lock)
@@ -241,7 +241,7 @@ def test_no_more_connections_are_open_than_allowed(server: RedisServer, keys: Re
         assert 1 <= len(server.clients()) - before <= 2
 
 
-def test_many_jobs_that_come_in_together_are_waited_for_longer_than_one(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_bulk_insert_has_a_longer_timeout_than_a_single_insert(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     request, hurried = Connection.request, []
 
     def hurry_the_commit(connection: Connection, payload: bytes, extra_timeout: float = 0.0) -> object:
@@ -267,7 +267,7 @@ def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: 
 
 
 @pytest.mark.slow
-def test_a_notification_on_a_channel_of_another_prefix_wakes_nobody(server: RedisServer, store: Store) -> None:
+def test_a_notification_on_a_channel_of_another_prefix_wakes_no_worker(server: RedisServer, store: Store) -> None:
     with closing(open_store(server.url(prefix="other"))) as other:
         other.set_idle(join(other), True)
         store.set_idle(join(store), True)

@@ -1,4 +1,4 @@
-"""What users do with jobs works on every version of the server, and in every way to reach one."""
+"""The common job operations work on every server version and with every kind of connection."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ LASTING = {"{rota}:version", "{rota}:tasks"}
 DAY = 24 * 3_600 * SECOND
 
 Way = Callable[[], AbstractContextManager[tuple[str, RedisServer]]]
-"""Starts a server, and tells the URL by which a store is reached there."""
+"""Starts a server, and yields the URL of a store on it."""
 
 
 @contextmanager
@@ -72,21 +72,21 @@ def by_sentinel() -> Iterator[tuple[str, RedisServer]]:
 
 @pytest.mark.parametrize("name", VERSIONS)
 @pytest.mark.full(unless="redis-6.2|valkey-9.1")
-def test_every_version_does_all_of_it(name: str) -> None:
+def test_common_operations_work_on_every_server_version(name: str) -> None:
     with version(name) as (url, server):
-        do_all_of_it(url, server)
+        run_common_operations(url, server)
 
 
 @pytest.mark.parametrize(
     "way", [of_a_cluster, with_few_rights, pytest.param(with_tls_and_a_password, marks=pytest.mark.slow), by_sentinel]
 )
-def test_every_way_to_a_server_leads_to_all_of_it(way: Way) -> None:
+def test_common_operations_work_with_every_kind_of_connection(way: Way) -> None:
     with way() as (url, server):
-        do_all_of_it(url, server)
+        run_common_operations(url, server)
 
 
 @pytest.mark.parametrize("listen", ["tcp", pytest.param("tls", marks=pytest.mark.slow)])
-def test_a_url_that_reports_valkey_leads_to_the_same_store(listen: Listen) -> None:
+def test_a_valkey_url_opens_the_same_store_as_a_redis_url(listen: Listen) -> None:
     with serving(listen=listen) as server:
         with Rota(server.url()) as app:
             job = app.send("count", 1)
@@ -95,11 +95,11 @@ def test_a_url_that_reports_valkey_leads_to_the_same_store(listen: Listen) -> No
             assert app.get(job.id).status is State.QUEUED
 
 
-def do_all_of_it(url: str, server: RedisServer) -> None:
+def run_common_operations(url: str, server: RedisServer) -> None:
     """Enqueue, run, retry, hold, pause, edit, cancel, look, explain and purge; nothing is left over in the end."""
     with Rota(url) as app:
-        fire_and_forget(app)
-        done = Bodies(app)
+        run_and_prune_a_schedule(app)
+        done = Tasks(app)
         app.pause("quiet")
         with working(app, concurrency=8):
             run_and_retry(app, done)
@@ -108,21 +108,21 @@ def do_all_of_it(url: str, server: RedisServer) -> None:
         assert app.workers() == []
         app.purge(succeeded=0, failed=0, cancelled=0)
         assert app.stats().counts == []
-        app.store.prune({}, 1_000, now_of(app) + DAY)  # when no rate remembers any start
+        app.store.prune({}, limit=1_000, now=now_of(app) + DAY)  # when no rate remembers any start
     assert {key for key in keys(server) if ":history:" not in key} <= LASTING  # the history outlives the jobs
 
 
-def fire_and_forget(app: Rota) -> None:
-    """A schedule is put, fired, read and pruned."""
+def run_and_prune_a_schedule(app: Rota) -> None:
+    """Store a schedule, enqueue its run, read it and prune it."""
     app.store.put_schedules([(None, DUE)])
     app.store.enqueue_periodic(DUE, FIRED, job := new())
     assert app.store.schedules()[1] == [FIRED]
     app.delete(job.id)
-    app.store.prune({}, 1, FIRED.keep_until + 1)
+    app.store.prune({}, limit=1, now=FIRED.keep_until + 1)
 
 
-class Bodies:
-    """Tasks, and what their bodies did."""
+class Tasks:
+    """Tasks, and what their functions did."""
 
     def __init__(self, app: Rota) -> None:
         self.ran = Counter[str]()
@@ -164,7 +164,7 @@ class Bodies:
             pass
 
 
-def run_and_retry(app: Rota, done: Bodies) -> None:
+def run_and_retry(app: Rota, done: Tasks) -> None:
     many = done.count.enqueue_many([(f"{number}",) for number in range(1_200)])
     keyed = [done.count.using(key="k", delay=3_600, priority=9).enqueue("keyed") for _ in range(3)]
     keyed[0].edit(delay=0.2)
@@ -179,14 +179,14 @@ def run_and_retry(app: Rota, done: Bodies) -> None:
     eventually(lambda: failed.refresh().status is State.FAILED and failed.attempt == 1)
 
 
-def hold(app: Rota, done: Bodies) -> None:
+def hold(app: Rota, done: Tasks) -> None:
     jobs = done.narrow.enqueue_many([(tenant,) for tenant in "abcd" for _ in range(5)])
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
     assert {name: most for name, most in done.most.items() if most > 1} in ({"all": 2}, {})
     assert {(partition.running, partition.held) for partition in app.limits()} <= {(0, 0)}
 
 
-def look_and_change(app: Rota, done: Bodies) -> None:
+def look_and_change(app: Rota, done: Tasks) -> None:
     running = done.wait.enqueue()
     eventually(lambda: running.id in done.waiting)
     paused, late = done.wait.using(queue="quiet").enqueue(), done.count.using(delay=3_600).enqueue("late")
@@ -236,7 +236,7 @@ def test_fifty_threads_share_a_few_connections(redis_server: RedisServer) -> Non
 
 @pytest.mark.parametrize(("workers", "each"), [(1, 6_000), (300, 20)])
 @pytest.mark.full(unless="300")
-def test_thousands_of_lost_jobs_come_back_in_small_steps(workers: int, each: int) -> None:
+def test_thousands_of_lost_jobs_are_rescued_in_small_steps(workers: int, each: int) -> None:
     """How long the server is kept by one step goes by the commands of its script, and by the jobs that these look at."""
     step = 500
     with serving(appendonly="no") as server, closing(open_store(server.url())) as store:
@@ -269,10 +269,12 @@ def work_of(server: RedisServer) -> tuple[int, int]:
 
 
 def new() -> NewJob:
-    return NewJob(new_id(), "task", "default", "[[],{}]")
+    return NewJob(new_id(), task="task", queue="default", args="[[],{}]")
 
 
 def joined(store: Store) -> str:
-    row = WorkerRow(new_id(), "w", "here", 1, None, ["task"], 8, 60 * SECOND, "1")
+    row = WorkerRow(
+        new_id(), name="w", host="here", pid=1, queues=None, tasks=["task"], concurrency=8, lease=60 * SECOND, version="1"
+    )
     store.join(row)
     return row.id

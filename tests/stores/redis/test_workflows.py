@@ -1,4 +1,4 @@
-"""What only Redis must get right about dependencies and steps."""
+"""Behaviour of dependencies and steps that is specific to Redis."""
 
 from contextlib import closing
 
@@ -33,7 +33,7 @@ def test_children_beyond_one_script_are_added_once(store):
     for children in (first, first, others):
         assert store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
     assert row(store, job.id).waits == 2_000
-    assert store.waiting([job.id]) == {job.id: Waiting(2_000, 0, 0, 2_000)}
+    assert store.waiting([job.id]) == {job.id: Waiting(total=2_000, succeeded=0, failed=0, open=2_000)}
     assert sum(count.jobs for count in store.counts()) == 2_001
 
 

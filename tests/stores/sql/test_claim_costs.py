@@ -1,4 +1,4 @@
-"""What a claim reads does not grow with what the store holds: jobs that are done, scheduled, running, or wait elsewhere.
+"""The cost of a claim does not grow with the number of jobs that are finished, scheduled, running or in other queues.
 
 The databases count what is read, so nothing here depends on how fast the machine is.
 """
@@ -32,8 +32,10 @@ BACKLOG = 10_000
 
 
 def fill(store: Store) -> str:
-    """Bring in many jobs in every state, with priorities and keys, and answer the id of a worker."""
-    worker = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 600_000_000, "1")
+    """Insert many jobs in every state, with priorities and keys, and return the id of a worker."""
+    worker = WorkerRow(
+        new_id(), name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=600_000_000, version="1"
+    )
     store.join(worker)
     for queue, number in (("done", DONE), ("busy", RUNNING)):
         store.insert(NewJob(new_id(), "t", queue, "[[],{}]") for _ in range(number))
@@ -69,8 +71,8 @@ def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: P
         worker = fill(store)
         schema = str(store.health().facts["schema"])
         full = DeclaredLimits({"mail": {"concurrency": 1_000}})
-        store.insert(NewJob(new_id(), "mail", "mail", "[[],{}]") for _ in range(2_000))
-        while len(store.admit(ClaimRequest(worker, ("mail",), 500, 500), full).claimed):
+        store.insert(NewJob(new_id(), task="mail", queue="mail", args="[[],{}]") for _ in range(2_000))
+        while len(store.admit(ClaimRequest(worker, ("mail",), limit=500, slots=500), full).claimed):
             pass
         assert [(partition.running, partition.held) for partition in store.partitions()] == [(1_000, 1_000)]
         limits = DeclaredLimits({"t": {"concurrency": 100_000}, "mail": {"concurrency": 1_000}})
@@ -118,7 +120,7 @@ def counted(store: Store, ask: ClaimRequest) -> tuple[list[object], int]:
     return list(taken), 100 * len(steps)
 
 
-def test_claims_wade_through_little_of_what_an_old_transaction_keeps(
+def test_claims_read_few_of_the_dead_index_entries_that_an_old_transaction_keeps(
     postgres_server: PostgresServer,
 ) -> None:
     """A worker's claims leave off where the last one did; from the front each would pass every job that was done before."""
@@ -140,9 +142,9 @@ def test_claims_wade_through_little_of_what_an_old_transaction_keeps(
 def along_indexes(server: PostgresServer, schema: str) -> int:
     """How many entries of its indexes were read so far to find jobs, those of jobs that are gone included.
 
-    A session tells at its end, so this waits until there is none of the store's.
+    A session reports its statistics when it ends, so this waits until the store has no session.
     """
-    eventually(lambda: not [said for said in server.backends().values() if " rota: " in said])
+    eventually(lambda: not [backend for backend in server.backends().values() if " rota: " in backend])
     with server.connect() as admin:
         [(read,)] = admin.execute(
             "select sum(idx_tup_read) from pg_stat_user_indexes where schemaname = %s and relname = 'rota_jobs'", [schema]

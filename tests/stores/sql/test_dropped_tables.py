@@ -98,7 +98,7 @@ def test_alembic_leaves_a_store_in_another_schema_alone(postgres_server):
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
 @pytest.mark.parametrize(("version", "options"), [("1.13.3", "{'include_object': include_object}"), ("1.18.0", "{}")])
 @pytest.mark.full
-def test_older_versions_of_alembic(url, tmp_path, version, options):
+def test_older_versions_of_alembic_ignore_rotas_tables(url, tmp_path, version, options):
     install = [
         "uv",
         "--system-certs",

@@ -1,4 +1,4 @@
-"""Tables that a newer Rota made: who may go on with them, and what the others are told."""
+"""A process uses a newer schema if it is compatible, and otherwise reports what to do."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def url(shared_url: str) -> str:
     return shared_url
 
 
-def test_an_older_process_works_on_tables_that_let_it(url: str) -> None:
+def test_an_older_process_works_on_a_compatible_newer_schema(url: str) -> None:
     migrated(url, GO_ON)
     app = Rota(url)
     ran = []
@@ -46,7 +46,7 @@ def test_an_older_process_works_on_tables_that_let_it(url: str) -> None:
     app.close()
 
 
-def test_a_process_that_is_too_old_for_the_tables_reports_that_when_it_opens_them(url: str) -> None:
+def test_a_process_that_is_too_old_for_the_schema_raises_when_it_opens_the_store(url: str) -> None:
     migrated(url, END)
     for use in (Rota.stats, Rota.migrate, Rota.pending):
         with Rota(url) as app, pytest.raises(SchemaMismatch, match=r"require schema version 999.*install a newer Rota"):
@@ -70,7 +70,7 @@ def test_a_worker_exits_with_an_error_when_the_schema_becomes_too_new(url: str, 
     app.close()
 
 
-def test_a_worker_whose_queries_fail_on_changed_tables_ends_too(url: str, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_worker_exits_when_its_queries_fail_on_a_newer_schema(url: str, caplog: pytest.LogCaptureFixture) -> None:
     app = Rota(url)
     worker = Worker(app, lease=60)
     worker.start()
@@ -85,7 +85,7 @@ def test_a_worker_whose_queries_fail_on_changed_tables_ends_too(url: str, caplog
     app.close()
 
 
-def test_a_process_that_must_not_migrate_reports_what_to_do(url: str) -> None:
+def test_missing_tables_are_reported_with_the_remedy_if_migration_is_off(url: str) -> None:
     with Rota(url, migrate=False) as app:
         with pytest.raises(SchemaMismatch, match=r"tables do not exist: run `rota migrate`"):
             app.send("x")
@@ -95,21 +95,21 @@ def test_a_process_that_must_not_migrate_reports_what_to_do(url: str) -> None:
         app.send("x")  # newer tables that it may use are as good as its own
 
 
-def test_a_process_that_must_not_migrate_makes_and_changes_no_file(tmp_path: Path) -> None:
+def test_no_sqlite_file_is_created_or_changed_if_migration_is_off(tmp_path: Path) -> None:
     url = f"sqlite:///{tmp_path / 'jobs.db'}"
-    told = re.escape(f"in {url} the store's tables do not exist: run `rota migrate`")
-    with Rota(url, migrate=False) as app, pytest.raises(SchemaMismatch, match=told):
+    message = re.escape(f"in {url} the store's tables do not exist: run `rota migrate`")
+    with Rota(url, migrate=False) as app, pytest.raises(SchemaMismatch, match=message):
         app.stats()
     assert list(tmp_path.iterdir()) == []
     with closing(sqlite3.connect(tmp_path / "jobs.db")) as other:
         other.execute("create table shop (name text)")
     before = (tmp_path / "jobs.db").read_bytes()
-    with Rota(url, migrate=False) as app, pytest.raises(SchemaMismatch, match=told):
+    with Rota(url, migrate=False) as app, pytest.raises(SchemaMismatch, match=message):
         app.stats()
     assert [(file.name, file.read_bytes()) for file in tmp_path.iterdir()] == [("jobs.db", before)]
 
 
-def test_old_tables_are_not_changed_by_a_process_that_must_not(url: str) -> None:
+def test_old_tables_are_not_changed_if_migration_is_off(url: str) -> None:
     with Rota(url) as app:
         app.migrate()
     with newer(GO_ON), Rota(url, migrate=False) as app:
@@ -120,7 +120,7 @@ def test_old_tables_are_not_changed_by_a_process_that_must_not(url: str) -> None
         app.send("x")
 
 
-def test_a_plan_reports_what_others_are_kept_from(postgres_server: PostgresServer) -> None:
+def test_a_migration_plan_reports_which_reads_and_writes_it_blocks(postgres_server: PostgresServer) -> None:
     text = """-- Older processes end: they know no colours.
 
         create table rota_colours (name text);
@@ -175,7 +175,7 @@ create index rota_history_later on rota_history (reason);
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_each_migration_reports_whether_older_processes_may_go_on(kind: str) -> None:
+def test_each_migration_declares_whether_it_is_compatible_with_older_processes(kind: str) -> None:
     steps = queries.migrations(kind)
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
     assert migrate.required_version(kind) == 40
@@ -185,7 +185,7 @@ def test_each_migration_reports_whether_older_processes_may_go_on(kind: str) -> 
 
 
 @pytest.mark.parametrize("kind", KINDS)
-def test_a_migration_that_lets_older_processes_go_on_asks_nothing_of_what_they_write(kind: str) -> None:
+def test_a_compatible_migration_adds_no_requirement_to_the_writes_of_older_processes(kind: str) -> None:
     """They write rows without the columns that they do not know, when they start as well as later."""
     harmless = re.compile(
         r"create table (?!.*\breferences\b)|create index |alter table \w+ set \(fillfactor = \d+\)$"

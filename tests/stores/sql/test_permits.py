@@ -1,4 +1,4 @@
-"""Notes of the places that jobs take under limits: few at any time, none for long, and the count is right whatever they say."""
+"""Permit records stay few and are pruned, and stale ones do not affect the count of running jobs."""
 
 from __future__ import annotations
 
@@ -34,7 +34,9 @@ def notes(url: str) -> int:
 @pytest.mark.parametrize(("size", "jobs", "enough"), [(40, 600, 4), (1_000_000, 1_500, 70)])
 @pytest.mark.slow
 @pytest.mark.full(unless="40-600")
-def test_notes_do_not_grow_with_the_jobs_that_ran(store: Store, store_url: str, size: int, jobs: int, enough: int) -> None:
+def test_permit_records_do_not_grow_with_the_number_of_finished_jobs(
+    store: Store, store_url: str, size: int, jobs: int, enough: int
+) -> None:
     limits, worker = mail(concurrency=size), join_worker(store)
     put(store, *(job() for _ in range(jobs)))
     most = 0
@@ -48,27 +50,27 @@ def test_permit_records_are_pruned_with_their_partitions(store: Store, store_url
     worker = join_worker(store)
     put(store, job(), job())
     [claimed] = admit(store, worker, ONE).claimed
-    store.prune({}, 100, now=NOW + HOUR)
+    store.prune({}, limit=100, now=NOW + HOUR)
     assert notes(store_url) == 1
     store.finish(worker, [completion_of(claimed)], now=NOW)
     [second] = admit_all(store, worker, ONE)
     store.finish(worker, [completion_of(second)], now=NOW)
-    store.prune({}, 100, now=NOW + HOUR)
+    store.prune({}, limit=100, now=NOW + HOUR)
     assert (notes(store_url), store.partitions()) == (0, [])
 
 
-def test_a_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> None:
-    """Each makes a room, and a worker may meet thousands a second."""
+def test_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> None:
+    """Each key creates a partition, and a worker may see thousands a second."""
     limits, worker = mail(concurrency=Limit(1, key=lambda tenant: tenant)), join_worker(store)
     put(store, *(job(arguments={"tenant": tenant}) for tenant in range(90)))
     claims = admit_all(store, worker, limits, slots=90)
     store.finish(worker, [completion_of(claimed) for claimed in claims], now=NOW)
     assert (len(claims), notes(store_url)) == (90, 90)
-    store.prune({}, 1, now=NOW + HOUR)
+    store.prune({}, limit=1, now=NOW + HOUR)
     assert notes(store_url) == 0
 
 
-def test_a_smaller_size_that_was_set_counts_what_runs_and_not_what_ran(store: Store) -> None:
+def test_a_lowered_limit_counts_only_the_jobs_that_are_still_running(store: Store) -> None:
     limits, worker = mail(concurrency=1_000), join_worker(store)
     put(store, *(job() for _ in range(40)))
     first = admit(store, worker, limits, slots=30).claimed

@@ -1,4 +1,4 @@
-"""The named queries: each says what it does, is used, and exists in both dialects unless only one needs it."""
+"""Each named query has a comment, is used, and exists in both dialects unless only one needs it."""
 
 from __future__ import annotations
 
@@ -125,7 +125,7 @@ def test_every_query_has_a_comment(file: str) -> None:
         assert comment.startswith("-- "), name
 
 
-def test_both_dialects_have_the_same_queries_but_for_those_that_one_alone_needs() -> None:
+def test_both_dialects_have_the_same_queries_except_for_the_listed_ones() -> None:
     sqlite, postgres = names("sqlite"), names("postgres")
     assert (sqlite - postgres, postgres - sqlite) == (ONLY_SQLITE, ONLY_POSTGRES)
 

@@ -52,7 +52,7 @@ def prepare(store: Any, held: bool, keyed: bool) -> Callable[[], str | None]:
     if held:
         succeed(store, worker, *admit_all(store, worker, limits))
     rotation = Rotation(by_key=True) if keyed else None
-    request = ClaimRequest(worker, ("default",), 1, 1, skip_tasks={"default": ("post",)}, rotation=rotation)
+    request = ClaimRequest(worker, ("default",), limit=1, slots=1, skip_tasks={"default": ("post",)}, rotation=rotation)
 
     def run() -> str | None:
         each = run_next(store, request, limits)
@@ -65,7 +65,7 @@ def prepare(store: Any, held: bool, keyed: bool) -> Callable[[], str | None]:
 
 
 @CASES
-def test_postgres_reads_few_rows(postgres_server, held: bool, keyed: bool) -> None:
+def test_a_claim_on_postgres_reads_few_rows_of_a_skipped_backlog(postgres_server, held: bool, keyed: bool) -> None:
     def rows_read() -> int:
         with store._database._pool.session(store._database._queries) as session:
             session.driver().execute("select pg_stat_force_next_flush()")
@@ -81,7 +81,7 @@ def test_postgres_reads_few_rows(postgres_server, held: bool, keyed: bool) -> No
 
 
 @CASES
-def test_sqlite_takes_few_steps(tmp_path, held: bool, keyed: bool) -> None:
+def test_a_claim_on_sqlite_takes_few_steps_despite_a_skipped_backlog(tmp_path, held: bool, keyed: bool) -> None:
     with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
         run = prepare(store, held, keyed)
         steps: list[None] = []
@@ -95,10 +95,10 @@ def test_sqlite_indexes_held_jobs_by_task_only_while_they_are_many(tmp_path) -> 
     with closing(open_store(f"sqlite:///{path}")) as store, closing(sqlite3.connect(path, isolation_level=None)) as other:
         index = "select 1 from sqlite_master where name = 'rota_jobs_held_by_task'"
         prepare(store, held=True, keyed=False)
-        store.prune({}, 1)
+        store.prune({}, limit=1)
         assert other.execute(index).fetchall()
         other.execute("update rota_jobs set state = 'queued'")
-        store.prune({}, 1)
+        store.prune({}, limit=1)
         assert not other.execute(index).fetchall()
 
 
@@ -109,7 +109,9 @@ def test_a_released_job_has_its_turn_among_older_and_skipped_jobs(store_url: str
         succeed(store, worker, *admit_all(store, worker, SHARED))
         put(store, *(job("other", fair="a") for _ in range(20)), now=NOW - 2)
         put(store, *(job("post", fair="c") for _ in range(300)))
-        request = ClaimRequest(worker, ("default",), 1, 1, skip_tasks={"default": ("post",)}, rotation=Rotation(by_key=True))
+        request = ClaimRequest(
+            worker, ("default",), limit=1, slots=1, skip_tasks={"default": ("post",)}, rotation=Rotation(by_key=True)
+        )
         assert "".join(str(run_next(store, request, SHARED).fair) for _ in range(8)) == "abababab"
 
 
@@ -117,7 +119,7 @@ def test_sqlite_takes_few_steps_for_the_first_claim_of_a_worker(tmp_path) -> Non
     """Each `run_one` is a new worker."""
     with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
         prepare(store, held=False, keyed=False)
-        request = ClaimRequest(join_worker(store), ("default",), 1, 1, skip_tasks={"default": ("post",)})
+        request = ClaimRequest(join_worker(store), ("default",), limit=1, slots=1, skip_tasks={"default": ("post",)})
         steps: list[None] = []
         for connection in (store._database._engine._writer, store._database._engine._reader):
             connection.set_progress_handler(lambda: steps.append(None), 1)

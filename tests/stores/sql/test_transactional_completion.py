@@ -1,4 +1,4 @@
-"""A job finished on a connection of somebody else's: the fence, and who waits for the transaction."""
+"""Finishing a job on the caller's connection: stale claims are refused, and workers do not wait for the transaction."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def postgres(postgres_server: PostgresServer) -> Iterator[tuple[Store, Connectio
 
 @pytest.fixture
 def own(store_url: str, store: Store) -> Iterator[Connection]:
-    """A connection of a body's own; `store` has made the file by now."""
+    """A task function's own connection. `store` has created the file by now."""
     connection = connect(store_url)
     yield connection
     connection.close()
@@ -123,7 +123,7 @@ def test_the_same_worker_cannot_finish_a_former_claim_of_its_own(store: Store, o
     assert state(store, job.id) is State.SUCCEEDED
 
 
-def test_a_lease_that_ran_out_counts_while_nobody_took_the_job(store: Store, own: Connection) -> None:
+def test_a_job_with_an_expired_lease_can_finish_until_it_is_rescued(store: Store, own: Connection) -> None:
     worker = join(store)
     job = running(store, worker)
     finish_on(own, store, worker, job.id)
@@ -132,7 +132,7 @@ def test_a_lease_that_ran_out_counts_while_nobody_took_the_job(store: Store, own
     assert (state(store, job.id), store.workers()) == (State.SUCCEEDED, [])
 
 
-def test_a_job_that_someone_asked_to_cancel_is_finished_all_the_same(store: Store, own: Connection) -> None:
+def test_a_job_can_finish_after_its_cancellation_was_requested(store: Store, own: Connection) -> None:
     worker = join(store)
     job = running(store, worker)
     change(store, Transition.CANCEL, job.id)
@@ -154,7 +154,7 @@ def test_a_second_finish_differs_from_a_lost_lease(store: Store, own: Connection
     assert state(store, job.id) is State.SUCCEEDED
 
 
-def test_a_second_finish_is_one_also_where_the_job_was_retried_by_hand(store: Store, own: Connection) -> None:
+def test_a_second_finish_is_refused_as_a_repeat_even_after_a_manual_retry(store: Store, own: Connection) -> None:
     worker = join(store)
     job = running(store, worker)
     finish_on(own, store, worker, job.id)
@@ -167,7 +167,7 @@ def test_a_second_finish_is_one_also_where_the_job_was_retried_by_hand(store: St
     assert state(store, job.id) is State.RUNNING
 
 
-def test_nothing_that_a_worker_does_waits_for_the_transaction(postgres: tuple[Store, Connection]) -> None:
+def test_no_worker_operation_waits_for_the_finishing_transaction(postgres: tuple[Store, Connection]) -> None:
     store, own = postgres
     worker = join(store)
     job, beside = running(store, worker), running(store, worker)
@@ -188,18 +188,18 @@ def test_nothing_that_a_worker_does_waits_for_the_transaction(postgres: tuple[St
     assert store.workers() == []
 
 
-def test_a_cancel_waits_for_the_commit_and_comes_too_late(postgres: tuple[Store, Connection]) -> None:
+def test_a_cancellation_waits_for_the_commit_and_finds_the_job_succeeded(postgres: tuple[Store, Connection]) -> None:
     store, own = postgres
     worker = join(store)
     job = running(store, worker)
     finish_on(own, store, worker, job.id)
-    answers: list[State | None] = []
-    cancel = threading.Thread(target=lambda: answers.append(change(store, Transition.CANCEL, job.id).after))
+    states: list[State | None] = []
+    cancel = threading.Thread(target=lambda: states.append(change(store, Transition.CANCEL, job.id).after))
     cancel.start()
     eventually(lambda: waiting_for_a_lock(own))
     own.commit()
     cancel.join(PATIENCE)
-    assert answers == [State.SUCCEEDED]
+    assert states == [State.SUCCEEDED]
 
 
 def waiting_for_a_lock(own: Connection) -> bool:
@@ -208,8 +208,8 @@ def waiting_for_a_lock(own: Connection) -> bool:
     return bool(count)
 
 
-@pytest.mark.parametrize("winner", ["the reaper", "the body"])
-def test_of_a_task_function_and_a_rescuer_one_gets_the_job(store: Store, own: Connection, winner: str) -> None:
+@pytest.mark.parametrize("winner", ["the rescuer", "the task function"])
+def test_only_the_first_of_a_task_function_and_a_rescuer_gets_the_job(store: Store, own: Connection, winner: str) -> None:
     """Whoever comes first keeps the other from it."""
     worker = join(store)
     job = running(store, worker)
@@ -217,12 +217,12 @@ def test_of_a_task_function_and_a_rescuer_one_gets_the_job(store: Store, own: Co
         lambda: store.rescue(10, now=NOW + LEASE),
         lambda: (finish_on(own, store, worker, job.id), own.commit()),
     ]
-    first, second = steps if winner == "the reaper" else steps[::-1]
+    first, second = steps if winner == "the rescuer" else steps[::-1]
     first()
-    if winner == "the reaper":
+    if winner == "the rescuer":
         with pytest.raises(LeaseLost):
             second()
         own.rollback()
     else:
         second()
-    assert state(store, job.id) is (State.QUEUED if winner == "the reaper" else State.SUCCEEDED)
+    assert state(store, job.id) is (State.QUEUED if winner == "the rescuer" else State.SUCCEEDED)

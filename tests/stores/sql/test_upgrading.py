@@ -1,4 +1,4 @@
-"""Tables that an older Rota made become those of this one, with the jobs in them."""
+"""Migrations upgrade the tables of an older release and keep their jobs."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ def test_postgres_ends_a_migration_whose_process_is_frozen(
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 @pytest.mark.slow(unless="sqlite")
-def test_a_store_without_limits_gets_them_and_keeps_its_jobs(
+def test_a_store_from_before_limits_is_migrated_and_keeps_its_jobs(
     kind: str, tmp_path: Path, postgres_server: PostgresServer
 ) -> None:
     with postgres_server.schema() as postgres_url:
@@ -79,7 +79,9 @@ def test_a_store_without_limits_gets_them_and_keeps_its_jobs(
                 "0040_index_rota_history_debounce_key",
             ]
         assert store.migrate() == [name for _, name, _ in queries.migrations(kind)[1:]] + indexes
-        worker = WorkerRow(new_id(), "w", "h", 1, None, ["mail"], 1, 600_000_000, "1")
+        worker = WorkerRow(
+            new_id(), name="w", host="h", pid=1, queues=None, tasks=["mail"], concurrency=1, lease=600_000_000, version="1"
+        )
         store.join(worker)
         found = admit(store, worker.id, ONE, now=None)
         [claimed] = found.claimed

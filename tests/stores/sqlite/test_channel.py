@@ -108,7 +108,7 @@ def test_a_job_is_claimed_behind_a_queue_that_is_not_served(store: Store, idle: 
     ],
     ids=["new queue", "scheduled job", "pause"],
 )
-def test_other_changes_notify_without_the_write_lock(
+def test_changes_that_bring_no_claimable_job_notify_without_the_write_lock(
     store: Store, idle: Idle, calls: Counter[str], change: Callable[[Store], object]
 ) -> None:
     change(store)
@@ -132,6 +132,9 @@ def test_a_scheduled_job_that_comes_with_a_queued_one_has_its_own_notification(s
 
 def test_a_worker_polls_slowly_while_commits_bring_it_nothing(tmp_path: Path) -> None:
     polls = count()
-    with closing(CommitWatch(lambda: Version(1, 0, next(polls)), tmp_path / "jobs.db")) as watch, closing(Wakeup()) as wakeup:
+    with (
+        closing(CommitWatch(lambda: Version(openings=1, replacements=0, commits=next(polls)), tmp_path / "jobs.db")) as watch,
+        closing(Wakeup()) as wakeup,
+    ):
         assert not watch.wait(0.2, wakeup, lambda: False)
     assert next(polls) <= 30

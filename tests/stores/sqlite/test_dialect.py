@@ -9,7 +9,7 @@ from rota.stores.sqlite.dialect import _RETURNS_ROWS, _is_packed
 from rota.stores.sqlite.queries import query_statements
 
 
-def test_it_knows_which_statements_return_rows(sqlite_tables: Path) -> None:
+def test_the_dialect_recognises_which_statements_return_rows(sqlite_tables: Path) -> None:
     with closing(sqlite3.connect(sqlite_tables)) as connection:
         for name, statements in query_statements().items():
             for text in statements if "transfer_lock" not in name else ():  # its table exists only during a transfer

@@ -1,4 +1,4 @@
-"""A process that has a SQLite file open forks: both can go on, and neither depends on the other."""
+"""After a process with an open SQLite file forks, the parent and the child use the file independently."""
 
 from __future__ import annotations
 

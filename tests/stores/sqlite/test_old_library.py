@@ -1,4 +1,4 @@
-"""A SQLite library that is too old is refused with a way out."""
+"""A SQLite library that is too old is refused with a remedy."""
 
 import sqlite3
 

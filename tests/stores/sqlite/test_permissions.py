@@ -1,4 +1,4 @@
-"""A process that opened a SQLite file while part of it was read-only writes again once it may."""
+"""A process that opened a SQLite file while part of it was read-only writes again once it has permission."""
 
 from __future__ import annotations
 
@@ -56,7 +56,9 @@ UNPRIVILEGED = ["setpriv", "--bounding-set=-dac_override", "--inh-caps=-dac_over
     ("suffix", "other", "then"),
     [("-shm", "none", "sent"), ("-wal", "none", "sent"), ("-shm", "app", "sent"), ("-shm", "connection", "for good")],
 )
-def test_it_recovers_or_gives_up_for_good(tmp_path: Path, suffix: str, other: str, then: str) -> None:
+def test_writes_resume_with_the_permissions_unless_another_connection_has_the_file_open(
+    tmp_path: Path, suffix: str, other: str, then: str
+) -> None:
     url = f"sqlite:///{tmp_path}/jobs.db"
     subprocess.run([sys.executable, "-c", LEAVE_FILES, url], check=True)
     command = [*UNPRIVILEGED, sys.executable, "-c", PROGRAM, url, f"{tmp_path}/jobs.db{suffix}", other]

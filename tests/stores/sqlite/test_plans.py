@@ -93,11 +93,11 @@ def test_a_skipped_backlog_is_indexed_by_task_for_as_long_as_it_lasts(tmp_path) 
             return str(connection.execute(f"explain query plan {statement}", defaultdict(lambda: "[]")).fetchall())
 
     with closing(open_store(f"sqlite:///{tmp_path}/jobs.db")) as store:
-        store.insert(NewJob(new_id(), "paused", "q", "[]") for _ in range(300))
+        store.insert(NewJob(new_id(), task="paused", queue="q", args="[]") for _ in range(300))
         worker = join(store)
         assert store.claim(ClaimRequest(worker, ("q",), 5, skip_tasks={"q": ("paused",)})) == []
-        store.prune({}, 1)
+        store.prune({}, limit=1)
         assert plan().count("rota_jobs_ready_by_task (queue=?") == 3
         store.claim(ClaimRequest(worker, ("q",), 300))
-        store.prune({}, 1)
+        store.prune({}, limit=1)
         assert "by_task" not in plan()

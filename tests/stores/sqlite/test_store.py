@@ -1,4 +1,4 @@
-"""What is SQLite's alone: the file, its locks, its log, and the processes that share it."""
+"""Behaviour specific to SQLite: the file, its locks, its write-ahead log, and the processes that share it."""
 
 from __future__ import annotations
 
@@ -35,11 +35,11 @@ from support.workers import eventually, working
 
 
 def job(**fields: object) -> NewJob:
-    return NewJob(new_id(), "t", "q", "[]", **fields)  # type: ignore[arg-type]
+    return NewJob(new_id(), task="t", queue="q", args="[]", **fields)  # type: ignore[arg-type]
 
 
 def worker(store: Store) -> str:
-    row = WorkerRow(new_id(), "w", "h", 1, None, [], 1, 60 * SECOND, "1")
+    row = WorkerRow(new_id(), name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version="1")
     store.join(row)
     return row.id
 
@@ -74,12 +74,12 @@ def test_a_missing_directory_is_named(tmp_path: Path) -> None:
         open_store(f"sqlite:///{tmp_path}/nowhere/jobs.db")
 
 
-def test_a_directory_is_no_file(tmp_path: Path) -> None:
+def test_a_path_to_a_directory_is_refused(tmp_path: Path) -> None:
     with pytest.raises(ConfigError, match="is a directory"):
         open_store(f"sqlite:///{tmp_path}")
 
 
-def test_a_file_that_is_no_database_is_named(path: Path, url: str) -> None:
+def test_a_file_that_is_not_a_database_is_reported(path: Path, url: str) -> None:
     path.write_bytes(b"not a database, but long enough to be looked at" * 100)
     store = open_store(url)
     with pytest.raises(StoreError, match=r"jobs\.db is corrupt or not a SQLite file"):
@@ -119,12 +119,12 @@ def test_a_file_on_a_network_file_system_is_warned_of_or_refused(
 
 
 @pytest.mark.parametrize("kind", ["fakeowner", "ceph", "lustre"])
-def test_a_bind_mount_of_docker_desktop_and_a_cluster_file_system_are_shared(path: Path, monkeypatch, kind: str) -> None:
+def test_docker_desktop_bind_mounts_and_cluster_file_systems_cause_a_warning(path: Path, monkeypatch, kind: str) -> None:
     monkeypatch.setattr(filesystem, "file_system", lambda path: kind)
     assert f"({kind})" in filesystem.warning(path)
 
 
-def test_it_works_without_a_write_ahead_log(path: Path, url: str) -> None:
+def test_the_store_works_without_a_write_ahead_log(path: Path, url: str) -> None:
     store = open_store(url, journal="delete")
     [added] = store.insert([job()])
     assert [claimed.id for claimed in store.claim(ClaimRequest(worker(store), ("q",), 1))] == [added.id]
@@ -145,7 +145,7 @@ with Rota(sys.argv[1]) as app:
 
 
 @pytest.mark.slow
-def test_ten_processes_may_make_the_file_at_once(url: str, store: Store) -> None:
+def test_ten_processes_can_create_the_file_at_once(url: str, store: Store) -> None:
     store.close()
     path = Path(url.removeprefix("sqlite:///"))
     for file in path.parent.glob("jobs.db*"):
@@ -203,7 +203,7 @@ def test_a_full_disk_refuses_clearly_and_loses_nothing(store: Store) -> None:
 
 
 @pytest.mark.slow
-def test_the_log_shrinks_again_after_a_reader_that_held_it(path: Path, store: Store) -> None:
+def test_the_write_ahead_log_shrinks_after_a_long_reader_closes(path: Path, store: Store) -> None:
     reader = sqlite3.connect(path, isolation_level=None)
     reader.execute("begin")
     reader.execute("select count(*) from rota_jobs").fetchone()
@@ -224,7 +224,7 @@ def test_large_jobs_are_claimed_alongside_small_ones(store: Store) -> None:
 
 
 @pytest.mark.slow
-def test_a_forked_child_opens_anew(url: str) -> None:
+def test_a_forked_child_reopens_the_file(url: str) -> None:
     code = f"""if True:
         import os
         from rota._utils.ids import new_id
@@ -254,7 +254,7 @@ def test_a_copy_of_a_store_works_after_the_original_is_closed(url: str) -> None:
     assert not [fd for fd in Path("/proc/self/fd").iterdir() if os.path.realpath(fd).startswith(url.removeprefix("sqlite:///"))]
 
 
-def test_the_printed_schema_makes_tables_that_need_nothing_more(path: Path) -> None:
+def test_the_printed_schema_leaves_no_migration_pending(path: Path) -> None:
     store = open_store(f"sqlite:///{path}")
     with closing(sqlite3.connect(path)) as connection:
         for _name, text in store.schema():
@@ -273,7 +273,7 @@ def test_a_store_in_memory_has_the_tables_indexes_and_triggers_of_a_file(path: P
         assert memory.read_transaction(lambda cursor: contents(cursor._connection)) == contents(file)
 
 
-def test_a_migration_reports_what_it_ran_also_where_opening_ran_it(path: Path) -> None:
+def test_migrate_also_reports_the_migrations_that_ran_on_opening(path: Path) -> None:
     store = open_store(f"sqlite:///{path}")
     assert store.migrate() == [name for _, name, _ in queries.migrations("sqlite")]
     assert store.migrate() == []
@@ -289,11 +289,11 @@ def test_checking_whether_the_file_exists_does_not_create_it(path: Path) -> None
     store.close()
 
 
-def test_a_transfer_lock_that_goes_while_it_is_looked_at_is_seen_or_not(
+def test_reading_a_transfer_lock_does_not_fail_if_it_is_released_meanwhile(
     path: Path, url: str, store: Store, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is taken off just when the look knows that it is there, and has not read it."""
-    lock = TransferLock("a move", url, "sqlite:////there.db", 1, leaving=True)
+    lock = TransferLock("a move", source=url, target="sqlite:////there.db", at=1, leaving=True)
     store.acquire_transfer_lock(lock)
     look = transfer_lock.current
 

@@ -1,4 +1,4 @@
-"""The write-ahead log can always be emptied: nothing of Rota's stays in a transaction, and what does is told."""
+"""Rota leaves no transaction open that pins the write-ahead log, and warns if another client does."""
 
 from __future__ import annotations
 
@@ -57,9 +57,11 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "claim": lambda store, id: store.claim(ClaimRequest("w", ("q",), 1)),
     "finish": lambda store, id: store.finish("w", [Completion(id, 1, Succeeded())], ClaimRequest("w", ("q",), 1)),
     "change": lambda store, id: store.change(Transition.RETRY, [id]),
-    "insert": lambda store, id: store.insert([NewJob(new_id(), "t", "q", "[[],{}]")]),
+    "insert": lambda store, id: store.insert([NewJob(new_id(), task="t", queue="q", args="[[],{}]")]),
     "edit": lambda store, id: store.edit(Edit(priority=1), [id]),
-    "admit": lambda store, id: store.admit(ClaimRequest("w", ("q",), 1, 1), DeclaredLimits({"t": {"concurrency": 1}})),
+    "admit": lambda store, id: store.admit(
+        ClaimRequest("w", ("q",), limit=1, slots=1), DeclaredLimits({"t": {"concurrency": 1}})
+    ),
     "finish after": lambda store, id: store.finish_after("w", [Completion(id, 1, Succeeded())]),
     "adopt": lambda store, id: store.adopt([Adopted(id, 1, (("concurrency of t", ""),))]),
     "set limit": lambda store, id: store.set_limit("concurrency of t", None),
@@ -71,16 +73,18 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "pauses": lambda store, id: store.pauses(),
     "put schedules": lambda store, id: store.put_schedules([(None, DUE)]),
     "schedules": lambda store, id: store.schedules(),
-    "enqueue_periodic": lambda store, id: store.enqueue_periodic(DUE, FIRED, NewJob(new_id(), "t", "q", "{}")),
+    "enqueue_periodic": lambda store, id: store.enqueue_periodic(DUE, FIRED, NewJob(new_id(), task="t", queue="q", args="{}")),
     "load schedules": lambda store, id: _under_transfer_lock(store, lambda: store.load_schedules("s", [DUE])),
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),
     "latest": lambda store, id: store.latest(State.FAILED, 1),
     "heartbeat": lambda store, id: store.heartbeat("w", [Report(id, 1, "{}")]),
-    "set_idle": lambda store, id: store.set_idle("w", True),
+    "set_idle": lambda store, id: store.set_idle("w", asleep=True),
     "reconcile": lambda store, id: store.reconcile("w", []),
-    "declare": lambda store, id: store.declare([TaskRow("t", "q", 0, 5)]),
-    "join": lambda store, id: store.join(WorkerRow("v", "v", "h", 1, None, [], 1, SECOND, "1")),
+    "declare": lambda store, id: store.declare([TaskRow("t", queue="q", priority=0, max_attempts=5)]),
+    "join": lambda store, id: store.join(
+        WorkerRow("v", name="v", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=SECOND, version="1")
+    ),
     "expire": lambda store, id: store.expire("v"),
     "leave": lambda store, id: store.leave("v"),
     "pending": lambda store, id: store.pending(),
@@ -88,13 +92,13 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "schema": lambda store, id: store.schema(),
     "migrate": lambda store, id: store.migrate(),
     "a line": lambda store, id: store.open_channel().close(),
-    "dump": lambda store, id: store.dump(None, 1),
-    "dump partitions": lambda store, id: store.dump_partitions(None, 1),
+    "dump": lambda store, id: store.dump(after=None, limit=1),
+    "dump partitions": lambda store, id: store.dump_partitions(after=None, limit=1),
     "declarations": lambda store, id: store.declarations(),
     "transfer_lock": lambda store, id: store.transfer_lock(),
-    "load": lambda store, id: _under_transfer_lock(store, lambda: store.load("s", store.dump(None, 1))),
+    "load": lambda store, id: _under_transfer_lock(store, lambda: store.load("s", store.dump(after=None, limit=1))),
     "load partitions": lambda store, id: _under_transfer_lock(
-        store, lambda: store.load_partitions("s", [LimitState("l", "", 1)])
+        store, lambda: store.load_partitions("s", [LimitState("l", key="", started_at=1)])
     ),
 }
 LOOKS |= {
@@ -116,9 +120,9 @@ LOOKS |= {
 LOOKS |= {
     "scan": lambda store, id: next(store.scan(Filter())),
     "scan text": lambda store, id: next(store.scan_text(Filter(), TextFilter((TextPattern("t"),)), None)),
-    "scan owned": lambda store, id: next(store.scan_owned(Filter(), "ada", None), None),
+    "scan owned": lambda store, id: next(store.scan_owned(Filter(), owner="ada", before=None), None),
     "scan scheduled": lambda store, id: next(store.scan_scheduled(Filter(), None), None),
-    "scheduled at": lambda store, id: store.scheduled_at(0, 1),
+    "scheduled at": lambda store, id: store.scheduled_at(due=0, limit=1),
     "first links": lambda store, id: store.first_links(id, ["a"]),
     "small links": lambda store, id: store.small_links(id, [("a", 1)], 1),
     "early signal bytes": lambda store, id: store.early_signal_bytes(id, "a"),
@@ -135,13 +139,13 @@ def path(tmp_path: Path) -> Path:
 @pytest.fixture
 def store(path: Path) -> Iterator[Store]:
     store = open_store(f"sqlite:///{path}")
-    store.join(WorkerRow("w", "w", "h", 1, None, [], 1, 60 * SECOND, "1"))
+    store.join(WorkerRow("w", name="w", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=60 * SECOND, version="1"))
     yield store
     store.close()
 
 
 def _under_transfer_lock(store: Store, do: Callable[[], object]) -> None:
-    lock = TransferLock("s", "here", "there", 0, leaving=False)
+    lock = TransferLock("s", source="here", target="there", at=0, leaving=False)
     store.acquire_transfer_lock(lock)
     do()
     assert store.release_transfer_lock(lock)
@@ -149,20 +153,22 @@ def _under_transfer_lock(store: Store, do: Callable[[], object]) -> None:
 
 @pytest.mark.slow
 def test_after_each_operation_the_log_can_be_emptied(path: Path, store: Store) -> None:
-    jobs = store.insert(NewJob(new_id(), "t", "q", "[[],{}]") for _ in range(1_000))
+    jobs = store.insert(NewJob(new_id(), task="t", queue="q", args="[[],{}]") for _ in range(1_000))
     with closing(sqlite3.connect(path, isolation_level=None)) as other:
         for name, look in LOOKS.items():
             look(store, jobs[-1].id)
-            store.insert([NewJob(new_id(), "t", "q", "[[],{}]")])  # something that a reader from before would pin
+            store.insert(
+                [NewJob(new_id(), task="t", queue="q", args="[[],{}]")]
+            )  # something that a reader from before would pin
             assert other.execute("pragma wal_checkpoint(truncate)").fetchone() == (0, 0, 0), name
 
 
-def test_no_read_is_left_out() -> None:
+def test_the_checked_operations_include_every_read() -> None:
     """A write ends its transaction with its commit."""
     assert _READS - {name.replace(" ", "_") for name in LOOKS} == set()
 
 
-def test_a_worker_that_has_nothing_to_do_lets_the_log_be_emptied(path: Path) -> None:
+def test_an_idle_worker_lets_the_log_be_emptied(path: Path) -> None:
     with Rota(f"sqlite:///{path}") as app, closing(sqlite3.connect(path, isolation_level=None)) as other:
         app.task(name="t")(lambda: None)
         with working(app):
@@ -172,7 +178,7 @@ def test_a_worker_that_has_nothing_to_do_lets_the_log_be_emptied(path: Path) -> 
                 eventually(lambda: other.execute("pragma wal_checkpoint(truncate)").fetchone() == (0, 0, 0))
 
 
-def test_the_size_of_the_log_is_reported_and_warned_of_while_someone_pins_it(path: Path, store: Store) -> None:
+def test_the_log_size_is_reported_and_a_large_pinned_log_causes_a_warning(path: Path, store: Store) -> None:
     log = Path(f"{path}-wal")
     with closing(sqlite3.connect(path, isolation_level=None)) as reader:
         reader.execute("begin")
@@ -184,5 +190,5 @@ def test_the_size_of_the_log_is_reported_and_warned_of_while_someone_pins_it(pat
         [warning] = store.health().warnings
         assert list(store.health().names.values()) == ["wal-size"]
         assert f"{log} has 300 MB" in warning
-    store.insert([NewJob(new_id(), "t", "q", "[[],{}]")])
+    store.insert([NewJob(new_id(), task="t", queue="q", args="[[],{}]")])
     assert [count.jobs for count in store.counts()] == [1_001]

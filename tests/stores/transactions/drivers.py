@@ -1,4 +1,4 @@
-"""The table of drivers: how each opens a connection of its own, begins, ends and marks transactions, in that driver's idiom.
+"""The table of drivers: how each opens a connection, and begins and ends transactions and savepoints.
 
 All are written as coroutines, so that one test serves those that block and those that are awaited. What blocks is driven
 without an event loop, as it would be used.
@@ -116,9 +116,9 @@ def marks(run: Callable[[str], Any]) -> Callable[[], AbstractAsyncContextManager
     return around
 
 
-async def _done(answer: Any) -> None:
-    if hasattr(answer, "__await__"):
-        await answer
+async def _done(result: Any) -> None:
+    if hasattr(result, "__await__"):
+        await result
 
 
 def path_of(url: str) -> str:
@@ -218,9 +218,9 @@ async def asyncpg_pooled(url: str) -> AsyncIterator[Own]:
 @contextmanager
 def an_engine(url: str, driver: str = "psycopg", **options: Any) -> Iterator[sqlalchemy.Engine]:
     if driver == "pg8000" and url.startswith("postgresql"):  # which knows a server's socket by its file
-        place = asyncpg_place(url)
-        options["connect_args"] = {"unix_sock": f"{place['host']}/.s.PGSQL.5432"}
-        url = f"postgresql://{place['user']}@/{place['database']}"
+        address = asyncpg_place(url)
+        options["connect_args"] = {"unix_sock": f"{address['host']}/.s.PGSQL.5432"}
+        url = f"postgresql://{address['user']}@/{address['database']}"
     engine = sqlalchemy.create_engine(url.replace("postgresql:", f"postgresql+{driver}:"), **options)
     try:
         yield engine
@@ -289,12 +289,12 @@ def django_database(url: str) -> dict[str, Any]:
     if url.startswith("sqlite:"):
         where: dict[str, Any] = {"ENGINE": "django.db.backends.sqlite3", "NAME": path_of(url)}
     else:
-        place = asyncpg_place(url)
+        address = asyncpg_place(url)
         where = {
             "ENGINE": "django.db.backends.postgresql",
-            "NAME": place["database"],
-            "HOST": place["host"],
-            "USER": place["user"],
+            "NAME": address["database"],
+            "HOST": address["host"],
+            "USER": address["user"],
         }
     return where
 

@@ -1,4 +1,4 @@
-"""Ending the transaction of interrupted work costs neither the worker nor later jobs."""
+"""Aborting the transaction of interrupted work harms neither the worker nor later jobs."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Coroutines that are cancelled while they enqueue: their connection is left as it was, and goes on."""
+"""A coroutine that is cancelled while it enqueues leaves its connection unchanged and usable."""
 
 from __future__ import annotations
 

@@ -72,7 +72,7 @@ def test_a_running_job_is_not_left_locked(postgres_shop: Shop, caplog: pytest.Lo
     assert (app.get(claimed.id).status, "it is running" in caplog.text) == ("running", True)
 
 
-def test_a_job_that_is_cancelled_before_a_store_elsewhere_gets_it_is_never_due(sqlite_shop: Shop) -> None:
+def test_a_job_cancelled_before_it_reaches_a_store_in_another_database_never_runs(sqlite_shop: Shop) -> None:
     app = sqlite_shop.app
     with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), app.within(connection):
         job = sqlite_shop.send_receipt.enqueue(1)

@@ -1,4 +1,4 @@
-"""On every driver's connection a body can finish its job: with its transaction, or not at all."""
+"""With every driver, a task function can finish its job atomically with its own transaction."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_the_commit_finishes_the_job_and_a_rollback_does_not(shop: Shop, on: On)
     assert shop.found()[0] == [2]
 
 
-def test_a_savepoint_that_is_rolled_back_takes_the_finish_along(shop: Shop, on: On) -> None:
+def test_rolling_back_a_savepoint_undoes_the_finish(shop: Shop, on: On) -> None:
     @shop.app.task(name="pay", keep_result=True)
     def pay(order_id: int) -> str:
         async def use(own: Own) -> None:
@@ -86,7 +86,7 @@ def test_an_attempt_that_lost_its_job_is_refused(shop: Shop, on: On) -> None:
     assert shop.found()[0] == []
 
 
-def test_another_database_is_refused(shop: Shop, on: On) -> None:
+def test_a_connection_to_another_database_is_refused(shop: Shop, on: On) -> None:
     @shop.app.task(name="pay", max_attempts=1)
     def pay(order_id: int) -> None:
         async def use(own: Own) -> None:

@@ -1,4 +1,4 @@
-"""Whatever callers taught their connections, and whether or not a transaction is open: jobs come in, and nothing is changed."""
+"""Enqueueing works on customized connections, with or without an open transaction, and changes none of their settings."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def a_dict(cursor: sqlite3.Cursor, row: tuple[Any, ...]) -> dict[str, Any]:
 
 @pytest.mark.parametrize("factory", [sqlite3.Row, a_dict])
 @pytest.mark.parametrize("text", [str, bytes])
-def test_rows_and_texts_of_sqlite3(sqlite_shop: Shop, factory: Any, text: Any) -> None:
+def test_an_enqueue_works_with_sqlite3_row_and_text_factories(sqlite_shop: Shop, factory: Any, text: Any) -> None:
     with closing(sqlite3.connect(path_of(sqlite_shop.url))) as connection:
         connection.row_factory = factory
         connection.text_factory = text
@@ -67,7 +67,7 @@ def test_rows_and_texts_of_sqlite3(sqlite_shop: Shop, factory: Any, text: Any) -
     assert sqlite_shop.found() == ([], [1, 3, 4])
 
 
-def test_converters_of_sqlite3(sqlite_shop: Shop) -> None:
+def test_an_enqueue_works_with_sqlite3_converters(sqlite_shop: Shop) -> None:
     before = sqlite3.converters.copy()  # type: ignore[attr-defined]  # the module keeps them there
     for kind in ("text", "integer", ""):
         sqlite3.register_converter(kind, lambda raw: f"converted {raw!r}")
@@ -82,7 +82,7 @@ def test_converters_of_sqlite3(sqlite_shop: Shop) -> None:
     assert sqlite_shop.found() == ([], [1, 3, 4])
 
 
-def test_rows_of_aiosqlite(sqlite_shop: Shop) -> None:
+def test_an_enqueue_works_with_aiosqlite_row_and_text_factories(sqlite_shop: Shop) -> None:
     async def main() -> None:
         async with aiosqlite.connect(path_of(sqlite_shop.url)) as connection:
             connection.row_factory = sqlite3.Row
@@ -101,7 +101,7 @@ class OddUuid(UUIDLoader):
 
 @pytest.mark.parametrize("rows", [dict_row, kwargs_row(dict)])
 @pytest.mark.parametrize("cursors", [psycopg.Cursor, psycopg.ClientCursor, psycopg.RawCursor])
-def test_rows_and_cursors_of_psycopg(postgres_shop: Shop, rows: Any, cursors: Any) -> None:
+def test_an_enqueue_works_with_psycopg_row_and_cursor_factories(postgres_shop: Shop, rows: Any, cursors: Any) -> None:
     with psycopg.connect(postgres_shop.url, row_factory=rows, cursor_factory=cursors) as connection:
         connection.adapters.register_dumper(str, StrDumper)
         connection.adapters.register_loader("uuid", OddUuid)
@@ -109,7 +109,7 @@ def test_rows_and_cursors_of_psycopg(postgres_shop: Shop, rows: Any, cursors: An
     assert postgres_shop.found() == ([], [1, 3, 4])
 
 
-def test_codecs_of_asyncpg(postgres_shop: Shop) -> None:
+def test_an_enqueue_works_with_asyncpg_codecs(postgres_shop: Shop) -> None:
     class Row(asyncpg.Record):
         pass
 
@@ -126,7 +126,7 @@ def test_codecs_of_asyncpg(postgres_shop: Shop) -> None:
     assert postgres_shop.found() == ([], [1, 3, 4])
 
 
-def test_a_transaction_of_another_isolation_and_an_empty_search_path(postgres_shop: Shop) -> None:
+def test_an_enqueue_works_in_a_serializable_transaction_with_an_empty_search_path(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         connection.isolation_level = psycopg.IsolationLevel.SERIALIZABLE
         connection.execute("set search_path to ''")
@@ -136,7 +136,7 @@ def test_a_transaction_of_another_isolation_and_an_empty_search_path(postgres_sh
     assert postgres_shop.found() == ([], [1, 3, 4])
 
 
-def test_no_setting_of_the_session_is_another_afterwards(postgres_shop: Shop) -> None:
+def test_an_enqueue_changes_no_session_setting(postgres_shop: Shop) -> None:
     settings = "select name, setting from pg_settings where name <> 'application_name' order by name"
     with psycopg.connect(postgres_shop.url) as connection:
         before = connection.execute(settings).fetchall()
@@ -146,7 +146,7 @@ def test_no_setting_of_the_session_is_another_afterwards(postgres_shop: Shop) ->
         assert connection.execute(settings).fetchall() == before
 
 
-def test_an_encoding_of_the_callers(postgres_shop: Shop) -> None:
+def test_an_enqueue_works_with_another_client_encoding(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url, client_encoding="latin1") as connection:
         job = postgres_shop.send_receipt.using(connection=connection, key="schön").enqueue(1)
         connection.commit()
@@ -182,7 +182,7 @@ def test_an_earlier_error_in_the_callers_pipeline_is_raised_unchanged(postgres_s
     assert postgres_shop.found() == ([], [])
 
 
-def test_in_a_pipeline_of_the_callers(postgres_shop: Shop) -> None:
+def test_an_enqueue_works_in_the_callers_pipeline(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection, connection.pipeline():
         connection.execute(postgres_shop.order(1))
         use(postgres_shop, connection)
@@ -305,7 +305,7 @@ def test_sqlite3_begins_a_transaction_as_it_would_for_the_callers_own_statement(
     assert sqlite_shop.found() == ([], [])
 
 
-def test_sqlalchemys_own_advice_for_sqlite_works(sqlite_shop: Shop) -> None:
+def test_an_enqueue_works_with_sqlalchemys_recipe_for_sqlite_transactions(sqlite_shop: Shop) -> None:
     """Transactions that SQLAlchemy begins itself, by its events, where the driver begins none."""
     with an_engine(sqlite_shop.url) as engine:
 
@@ -326,14 +326,14 @@ def test_sqlalchemys_own_advice_for_sqlite_works(sqlite_shop: Shop) -> None:
 
 
 @pytest.mark.parametrize("options", [{"stream_results": True}, {"yield_per": 10}], ids=("stream_results", "yield_per"))
-def test_a_sqlalchemy_connection_that_streams_rows(postgres_shop: Shop, options: dict[str, Any]) -> None:
+def test_an_enqueue_works_on_a_sqlalchemy_connection_that_streams_rows(postgres_shop: Shop, options: dict[str, Any]) -> None:
     with an_engine(postgres_shop.url) as engine, engine.connect().execution_options(**options) as connection:
         use(postgres_shop, connection)
         connection.commit()
     assert postgres_shop.found() == ([], [1, 3, 4])
 
 
-def test_a_connection_is_asked_once_where_it_leads(postgres_shop: Shop) -> None:
+def test_the_database_of_a_connection_is_checked_only_once(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         dialect = postgres_shop.app.store.dialect()
         dialect._address = None  # type: ignore[attr-defined]  # a connection with the store's address is never asked

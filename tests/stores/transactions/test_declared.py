@@ -135,7 +135,7 @@ def fail(error: BaseException) -> None:
 
 @ELSEWHERE
 @pytest.mark.slow(unless="joined")
-def test_only_the_attempt_that_succeeds_leaves_anything(work: Work, elsewhere: bool, caplog) -> None:
+def test_only_the_successful_attempt_commits_its_writes_and_jobs(work: Work, elsewhere: bool, caplog) -> None:
     caplog.set_level(logging.INFO, "rota")
     seen = []
 
@@ -318,7 +318,7 @@ def test_an_error_after_the_commit_loses_no_jobs(work: Work, driver: tuple[str, 
 
 @on_drivers("sqlite3")
 @pytest.mark.parametrize("elsewhere", [True])
-def test_followers_that_are_stored_after_the_commit(work: Work) -> None:
+def test_followers_are_stored_after_the_commit_and_a_refused_one_is_reported(work: Work) -> None:
     seven = work.app.task(name="seven", keep_result=True)(lambda: 7).using(key="taken")
     double = work.app.task(name="double", keep_result=True)(lambda number: 2 * number)
     seven.using(queue="later").enqueue()
@@ -389,7 +389,7 @@ def test_an_async_task_is_refused_djangos_transaction(work: Work) -> None:
 @FEW
 @ELSEWHERE
 @pytest.mark.slow(unless="^sqlite3|joined.*asyncpg")
-def test_a_cancellation_of_another_job_joins(work: Work) -> None:
+def test_a_cancellation_of_another_job_joins_the_transaction(work: Work) -> None:
     other, seen = work.receipt.enqueue(9), []
 
     async def task() -> None:
@@ -420,7 +420,7 @@ def test_a_savepoint_discards_its_jobs(work: Work) -> None:
 
 @TWO
 @ELSEWHERE
-def test_messages_signals_and_schedules_join(work: Work) -> None:
+def test_messages_signals_and_schedules_join_the_transaction(work: Work) -> None:
     app, cart = work.app, work.app.named("cart").using(queue="carts")
     waiting = cart.using(key="open").post("item", 0)
 
@@ -446,7 +446,7 @@ def test_messages_signals_and_schedules_join(work: Work) -> None:
 
 
 @on_drivers("psycopg", "Django, sqlite3", "asyncpg", "SQLAlchemy AsyncSession, aiosqlite")
-def test_other_threads_and_tasks_join(work: Work) -> None:
+def test_other_threads_and_asyncio_tasks_join_the_transaction(work: Work) -> None:
     async def task() -> None:
         attempt = current_job().attempt
         if work.blocking:
@@ -626,7 +626,7 @@ def test_a_failed_item_rolls_its_call_back(work: Work) -> None:
 
 
 @pytest.mark.slow
-def test_an_isolated_batch(sqlite_shop: Shop) -> None:
+def test_an_isolated_batch_commits_only_its_successful_items(sqlite_shop: Shop) -> None:
     with fresh_store(declared_tasks.app, sqlite_shop.url) as app:
         jobs = declared_tasks.record.enqueue_many([(1,), (2,), (3,)])
         events = app.drain()
@@ -654,7 +654,9 @@ def test_eager_jobs_run_after_the_commit(shop: Shop, driver: tuple[str, str]) ->
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 @pytest.mark.parametrize("commits", [True, False])
-def test_a_test_that_is_rolled_back(kind: str, commits: bool, request: pytest.FixtureRequest) -> None:
+def test_a_tests_rollback_undoes_the_writes_of_the_jobs_that_it_drained(
+    kind: str, commits: bool, request: pytest.FixtureRequest
+) -> None:
     shop = request.getfixturevalue(f"{kind}_shop")
     options = dict(shop.app._lazy_store.options)
     with fresh_store(Rota(), shop.url, **options) as app, an_engine(shop.url) as engine, engine.connect() as connection:
@@ -790,7 +792,9 @@ def test_a_per_job_resource_names_the_transaction(sqlite_shop: Shop, what: str |
 
 
 @on_drivers("sqlite3")
-def test_its_jobs_count_towards_the_prefetch_and_the_workers_total(work: Work, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_jobs_finished_in_a_transaction_count_towards_the_prefetch_and_the_workers_total(
+    work: Work, monkeypatch: pytest.MonkeyPatch
+) -> None:
     estimated, total = [], []
     work.enqueue(lambda: work.order(1))
     work.app.named("work").enqueue()

@@ -78,7 +78,7 @@ def test_closing_a_generator_does_not_excuse_a_missing_commit(sqlite_shop: Shop,
 
 @WATCHED
 @pytest.mark.slow(unless="^aiosqlite|sqlite3|^psycopg$|Session, asyncpg")
-def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on: Any, reports: Reports) -> None:
+def test_jobs_discarded_by_a_rollback_or_an_exception_are_not_reported(shop: Shop, on: Any, reports: Reports) -> None:
     async def rolled_back(own: Own) -> None:
         task = shop.send_receipt.using(connection=own.connection)
         await own.enqueue(task, 1)
@@ -103,7 +103,9 @@ def test_rollbacks_and_exceptions_are_quiet(shop: Shop, on: Any, reports: Report
 
 @pytest.mark.parametrize("raises_again", [False, True])
 @on_drivers("aiosqlite", "psycopg", "SQLAlchemy Session, sqlite3", "SQLAlchemy AsyncSession, asyncpg")
-def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on: Any, reports: Reports, raises_again: bool) -> None:
+def test_only_an_exception_raised_after_the_enqueue_suppresses_the_report(
+    shop: Shop, on: Any, reports: Reports, raises_again: bool
+) -> None:
     async def use(own: Own) -> None:
         try:
             raise Undone
@@ -126,7 +128,9 @@ def test_only_an_exception_after_the_enqueue_excuses(shop: Shop, on: Any, report
 @pytest.mark.parametrize("in_savepoint", [False, True])
 @pytest.mark.parametrize("kind", ["psycopg", "async psycopg", "session", "async session", "asyncpg session"])
 @pytest.mark.slow(unless="False|^psycopg")
-def test_the_commit_of_a_failed_transaction(postgres_shop: Shop, reports: Reports, kind: str, in_savepoint: bool) -> None:
+def test_committing_a_failed_transaction_raises_unless_a_savepoint_recovered_it(
+    postgres_shop: Shop, reports: Reports, kind: str, in_savepoint: bool
+) -> None:
     shop = postgres_shop
 
     async def use() -> None:
@@ -246,7 +250,7 @@ def test_a_released_savepoint_commits_nothing(shop: Shop, on: Any, reports: Repo
     assert len(reports()) == 1
 
 
-def test_a_commit_by_a_block_or_by_sql_is_quiet(postgres_shop: Shop, reports: Reports) -> None:
+def test_a_commit_by_a_block_or_by_sql_is_not_reported(postgres_shop: Shop, reports: Reports) -> None:
     shop = postgres_shop
     with closing(psycopg.connect(shop.url)) as connection:
         with connection.transaction():
@@ -309,7 +313,9 @@ def test_sqlite3_keeps_its_trace_callback_outside_tests(sqlite_shop: Shop) -> No
 
 @pytest.mark.parametrize("kind", ["sync", "async"])
 @pytest.mark.slow
-def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) -> None:
+def test_a_fastapi_dependency_that_does_not_commit_is_reported_unless_the_route_raised(
+    sqlite_shop: Shop, reports: Reports, kind: str
+) -> None:
     shop, web = sqlite_shop, FastAPI()
 
     def sync_db() -> Iterator[Session]:
@@ -334,7 +340,7 @@ def test_fastapi_dependencies(sqlite_shop: Shop, reports: Reports, kind: str) ->
     assert __file__ in report
 
 
-def test_flask_teardown(sqlite_shop: Shop, reports: Reports) -> None:
+def test_a_flask_teardown_without_a_commit_is_reported_unless_the_request_failed(sqlite_shop: Shop, reports: Reports) -> None:
     web = flask.Flask("flask_teardown")
     web.logger.disabled = True
     web.config["SQLALCHEMY_DATABASE_URI"] = sqlite_shop.url

@@ -1,4 +1,4 @@
-"""Django's connections, also to a database that is not the store's: its store hears of the job after the commit."""
+"""Enqueueing on Django's connections. A store in another database gets the job after the commit."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def test_the_connection_of_each_thread_is_used(sqlite_shop: Shop) -> None:
 
 def test_a_connection_of_another_thread_is_refused(sqlite_shop: Shop) -> None:
     """It would be enqueued over that of this thread, and committed whatever becomes of the transaction on the other."""
-    told: list[BaseException] = []
+    errors: list[BaseException] = []
 
     def enqueue() -> None:
         try:
@@ -51,7 +51,7 @@ def test_a_connection_of_another_thread_is_refused(sqlite_shop: Shop) -> None:
             with pytest.raises(ConfigError, match="this Django connection and its transaction belong to another thread"):
                 sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
         except BaseException as error:
-            told.append(error)
+            errors.append(error)
         finally:
             connections["shop"].close()
 
@@ -59,7 +59,7 @@ def test_a_connection_of_another_thread_is_refused(sqlite_shop: Shop) -> None:
         thread = threading.Thread(target=enqueue)
         thread.start()
         thread.join()
-    assert (told, sqlite_shop.found()) == ([], ([], []))
+    assert (errors, sqlite_shop.found()) == ([], ([], []))
 
 
 def test_outside_of_atomic_the_job_is_committed(sqlite_shop: Shop) -> None:
@@ -130,7 +130,7 @@ def test_an_error_in_the_generator_of_enqueue_many_is_not_mistaken_for_a_store_i
     assert sqlite_shop.found() == ([], [2])
 
 
-def test_a_store_elsewhere_gets_the_job_after_the_commit(sqlite_shop: Shop) -> None:
+def test_a_store_in_another_database_gets_the_job_after_the_commit(sqlite_shop: Shop) -> None:
     with django_alias(sqlite_shop.elsewhere) as connection:
         task = sqlite_shop.send_receipt.using(connection=connection)
         with transaction.atomic("shop"):
@@ -150,7 +150,7 @@ def test_a_store_elsewhere_gets_the_job_after_the_commit(sqlite_shop: Shop) -> N
         assert sqlite_shop.found() == ([], [1, 2, 3, 6, 7])
 
 
-def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_key(sqlite_shop: Shop) -> None:
+def test_a_store_in_another_database_gives_messages_and_signals_to_the_job_that_holds_the_key(sqlite_shop: Shop) -> None:
     @sqlite_shop.app.task(keep_result=True)
     def chat() -> list[str]:
         return [current_job().receive_next("turn"), current_job().receive("end")]
@@ -164,7 +164,7 @@ def test_a_store_elsewhere_gives_messages_and_signals_to_the_job_that_holds_the_
     assert (first.refresh().status, first.result()) == (State.SUCCEEDED, ["hello", "bye"])
 
 
-def test_a_store_elsewhere_gets_a_message_to_a_key_after_the_commit(sqlite_shop: Shop) -> None:
+def test_a_store_in_another_database_gets_a_message_to_a_key_after_the_commit(sqlite_shop: Shop) -> None:
     chat = sqlite_shop.app.task(name="chat", keep_result=True)(lambda: current_job().receive_next("turn"))
     with django_alias(sqlite_shop.elsewhere) as connection, transaction.atomic("shop"), sqlite_shop.app.within(connection):
         job = chat.using(key="chat").post("turn", "hello")
@@ -173,7 +173,7 @@ def test_a_store_elsewhere_gets_a_message_to_a_key_after_the_commit(sqlite_shop:
     assert [each.result() for each in sqlite_shop.app.jobs()] == ["hello"]
 
 
-def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
+def test_a_store_in_another_database_reports_repeats_and_refusals_before_the_commit(sqlite_shop: Shop) -> None:
     job = sqlite_shop.send_receipt.enqueue(1)
     assert (job.signal("end", 1), job.post("turn", 1, id="first")) == (True, True)
     (cancelled := sqlite_shop.send_receipt.enqueue(2)).cancel()
@@ -186,7 +186,7 @@ def test_a_store_elsewhere_reports_repeats_and_refusals_before_the_commit(sqlite
 
 
 @pytest.mark.parametrize(("work", "runs"), [("write", 2), ("on_commit", 2), ("read", 1)])
-def test_a_store_elsewhere_forgets_a_step_only_if_the_rollback_undid_it(
+def test_a_store_in_another_database_forgets_a_step_only_if_the_rollback_undid_it(
     postgres_shop: Shop, tmp_path: Path, work: str, runs: int
 ) -> None:
     calls: list[int] = []
@@ -230,7 +230,7 @@ def test_a_store_of_another_kind_gets_the_job_after_the_commit(postgres_shop: Sh
     assert postgres_shop.found() == ([], [1])
 
 
-def test_from_a_coroutine_it_is_used_in_a_thread(sqlite_shop: Shop) -> None:
+def test_a_coroutine_must_use_a_django_connection_in_a_thread(sqlite_shop: Shop) -> None:
     with django_alias(sqlite_shop.url):
 
         async def main() -> None:

@@ -1,4 +1,4 @@
-"""What a driver says of a connection of the caller's own is said in Rota's words."""
+"""Driver errors on the caller's connection are translated into Rota's errors."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
 
 
-def test_a_file_that_another_has_locked(sqlite_shop: Shop) -> None:
+def test_a_sqlite_file_locked_by_another_transaction_is_reported(sqlite_shop: Shop) -> None:
     path = path_of(sqlite_shop.url)
     with closing(sqlite3.connect(path, timeout=0.05)) as connection, closing(sqlite3.connect(path)) as other:
         other.execute("begin immediate")
@@ -43,7 +43,7 @@ def test_a_file_that_another_has_locked(sqlite_shop: Shop) -> None:
     assert sqlite_shop.found() == ([], [2])
 
 
-def test_a_transaction_that_read_before_another_wrote(sqlite_shop: Shop) -> None:
+def test_a_stale_sqlite_snapshot_is_reported_with_its_remedy(sqlite_shop: Shop) -> None:
     with closing(sqlite3.connect(path_of(sqlite_shop.url), isolation_level=None)) as connection:
         connection.execute("begin")
         connection.execute("select * from orders").fetchall()
@@ -54,15 +54,15 @@ def test_a_transaction_that_read_before_another_wrote(sqlite_shop: Shop) -> None
     assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_connection_of_sqlite3_that_is_closed_reads_alone_or_is_another_threads(sqlite_shop: Shop) -> None:
+def test_a_sqlite3_connection_that_is_closed_read_only_or_of_another_thread_is_reported(sqlite_shop: Shop) -> None:
     path = path_of(sqlite_shop.url)
     task = sqlite_shop.send_receipt
-    told: list[str] = []
+    messages: list[str] = []
 
     def enqueue(connection: sqlite3.Connection) -> None:
         with pytest.raises(StoreUnavailable) as refused:
             task.using(connection=connection).enqueue(1)
-        told.append(str(refused.value).partition(f"your connection to the SQLite file {path} ")[2])
+        messages.append(str(refused.value).partition(f"your connection to the SQLite file {path} ")[2])
 
     with closing(sqlite3.connect(path)) as connection:
         thread = threading.Thread(target=enqueue, args=(connection,))
@@ -73,7 +73,7 @@ def test_a_connection_of_sqlite3_that_is_closed_reads_alone_or_is_another_thread
     enqueue(connection)
     with closing(sqlite3.connect(f"file:{path}?mode=ro", uri=True)) as connection:
         enqueue(connection)
-    assert [line.partition(" (")[0] for line in told] == [
+    assert [line.partition(" (")[0] for line in messages] == [
         "does not work",
         "is read-only",
         "does not work",
@@ -82,7 +82,7 @@ def test_a_connection_of_sqlite3_that_is_closed_reads_alone_or_is_another_thread
     assert sqlite_shop.found() == ([], [])
 
 
-def test_tables_that_the_callers_own_transaction_keeps_from_being_made(tmp_path: Path) -> None:
+def test_a_migration_blocked_by_the_callers_transaction_is_reported_with_its_remedy(tmp_path: Path) -> None:
     path = tmp_path / "shop.db"
     with closing(sqlite3.connect(path)) as connection, Rota(f"sqlite:///{path}") as app:
         connection.execute("create table orders (number integer)")
@@ -97,20 +97,20 @@ def test_tables_that_the_callers_own_transaction_keeps_from_being_made(tmp_path:
         assert len(app.jobs()) == 1
 
 
-def test_a_transaction_that_failed_before(postgres_shop: Shop) -> None:
+def test_an_already_failed_transaction_is_reported_with_its_remedy(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         postgres_shop.send_receipt.using(connection=connection).enqueue(1)
         with pytest.raises(psycopg.errors.UndefinedTable):
             connection.execute("select * from nowhere")
-        with pytest.raises(StoreError, match=r"your transaction has already failed, .*: roll it back first") as told:
+        with pytest.raises(StoreError, match=r"your transaction has already failed, .*: roll it back first") as raised:
             postgres_shop.send_receipt.using(connection=connection).enqueue(2)
-        assert isinstance(told.value.__cause__, psycopg.errors.InFailedSqlTransaction)
+        assert isinstance(raised.value.__cause__, psycopg.errors.InFailedSqlTransaction)
         connection.rollback()
         postgres_shop.send_receipt.using(connection=connection).enqueue(3)
     assert postgres_shop.found() == ([], [3])
 
 
-def test_a_transaction_that_may_only_read(postgres_shop: Shop) -> None:
+def test_a_read_only_transaction_is_reported_with_its_remedy(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection:
         connection.read_only = True
         with pytest.raises(StoreUnavailable, match=r"your transaction is read-only .*: use a read-write"):
@@ -118,7 +118,7 @@ def test_a_transaction_that_may_only_read(postgres_shop: Shop) -> None:
         connection.rollback()
 
 
-def test_a_transaction_that_is_in_conflict_with_another(postgres_shop: Shop) -> None:
+def test_a_serialization_conflict_is_reported_with_its_remedy(postgres_shop: Shop) -> None:
     job = postgres_shop.send_receipt.using(key="k").enqueue(1)
     with psycopg.connect(postgres_shop.url) as connection:
         connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
@@ -133,7 +133,7 @@ def test_a_transaction_that_is_in_conflict_with_another(postgres_shop: Shop) -> 
 
 @pytest.mark.parametrize("name", POSTGRES)
 @pytest.mark.slow(unless="^(psycopg|asyncpg)$|Django")
-def test_every_driver_reports_a_transaction_that_failed_before(name: str, postgres_shop: Shop) -> None:
+def test_every_driver_reports_an_already_failed_transaction(name: str, postgres_shop: Shop) -> None:
     opener, blocking = POSTGRES[name]
 
     async def main() -> None:
@@ -143,16 +143,16 @@ def test_every_driver_reports_a_transaction_that_failed_before(name: str, postgr
                     await own.enqueue(postgres_shop.send_receipt.using(connection=own.connection), 1)
                     with pytest.raises(Exception, match="nowhere"):
                         await own.run("select * from nowhere")
-                    with pytest.raises(StoreError, match="your transaction has already failed") as told:
+                    with pytest.raises(StoreError, match="your transaction has already failed") as raised:
                         await own.enqueue(postgres_shop.send_receipt.using(connection=own.connection), 2)
-                    assert told.value.__cause__ is not None
+                    assert raised.value.__cause__ is not None
                     raise Undone
 
     driven(main(), blocking)
     assert postgres_shop.found() == ([], [])
 
 
-def test_statements_that_the_driver_prepared_and_somebody_discarded(postgres_shop: Shop) -> None:
+def test_discarded_prepared_statements_are_reported_with_their_remedy(postgres_shop: Shop) -> None:
     """What helps lies with the caller's connection, not with the store's."""
 
     async def main() -> None:
@@ -169,7 +169,7 @@ def test_statements_that_the_driver_prepared_and_somebody_discarded(postgres_sho
 
 
 @pytest.mark.parametrize("name", ["psycopg", "psycopg, async", "asyncpg"])
-def test_a_connection_that_is_closed(name: str, postgres_shop: Shop) -> None:
+def test_a_closed_connection_is_reported(name: str, postgres_shop: Shop) -> None:
     opener, blocking = POSTGRES[name]
 
     async def main() -> None:
@@ -220,11 +220,11 @@ class Adapted(Exception):
         ("<class 'SEALED FOR GOOD'>: SEALED FOR GOOD: cans", False),
     ],
 )
-def test_a_transfer_lock_is_known_behind_the_class_of_a_drivers_error(words: str, sealed: bool) -> None:
+def test_a_transfer_lock_is_recognised_in_a_wrapped_driver_error(words: str, sealed: bool) -> None:
     first = asyncpg.exceptions.RaiseError(words)
     adapted = Adapted(f"{type(first)}: {first}")
     adapted.__cause__ = first
     dialect = PostgresDialect(Queries("public"), "here", lambda query, params: [])
-    told = dialect.meaning(sqlalchemy.exc.DBAPIError("insert", {}, adapted))
-    assert isinstance(told, StoreSealed) is sealed
-    assert str(told) == ("the jobs are elsewhere" if sealed else f"Postgres at here refused a change: {words}")
+    translated = dialect.meaning(sqlalchemy.exc.DBAPIError("insert", {}, adapted))
+    assert isinstance(translated, StoreSealed) is sealed
+    assert str(translated) == ("the jobs are elsewhere" if sealed else f"Postgres at here refused a change: {words}")

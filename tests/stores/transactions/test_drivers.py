@@ -1,4 +1,4 @@
-"""What every driver's connection keeps: the job is part of the caller's transaction, whatever becomes of that."""
+"""With every driver, a job commits or rolls back with the caller's transaction."""
 
 from __future__ import annotations
 
@@ -19,10 +19,10 @@ pytestmark = pytest.mark.slow
 On = Callable[..., None]
 
 SELDOM: dict[str, Any] = {"poll": 600.0, "lease": 1800.0}
-"""How a worker looks and beats by itself long after a test gave up waiting: what starts before, it was rung for."""
+"""Polls and heartbeats come long after a test's timeout, so only a notification can start a job."""
 
 
-def test_after_the_commit_the_job_is_there_with_what_belongs_to_it(shop: Shop, on: On) -> None:
+def test_a_commit_stores_the_job_with_the_callers_rows(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         async with own.transaction():
             await own.run(shop.order(7))
@@ -62,7 +62,7 @@ def test_a_lasting_key_commits_and_rolls_back_with_its_job(shop: Shop, on: On) -
     on(use)
 
 
-def test_after_a_rollback_it_never_was(shop: Shop, on: On) -> None:
+def test_a_rollback_discards_the_job_with_the_callers_rows(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         with pytest.raises(Undone):
             async with own.transaction():
@@ -78,7 +78,7 @@ def test_after_a_rollback_it_never_was(shop: Shop, on: On) -> None:
 
 
 @MAIN_DRIVERS
-def test_a_savepoint_that_is_rolled_back_takes_its_jobs_along(shop: Shop, on: On) -> None:
+def test_rolling_back_a_savepoint_discards_its_jobs(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         to_send = shop.send_receipt.using(connection=own.connection)
         async with own.transaction():
@@ -96,7 +96,7 @@ def test_a_savepoint_that_is_rolled_back_takes_its_jobs_along(shop: Shop, on: On
     on(use)
 
 
-def test_a_savepoint_comes_before_all_else_in_a_transaction(shop: Shop, on: On) -> None:
+def test_a_savepoint_can_be_the_first_statement_of_a_transaction(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         to_send = shop.send_receipt.using(connection=own.connection)
         async with own.transaction():
@@ -136,7 +136,7 @@ def test_a_key_is_held_by_jobs_outside_and_inside_of_the_transaction(shop: Shop,
 
 
 @MAIN_DRIVERS
-def test_many_come_in_together_with_their_options(shop: Shop, on: On) -> None:
+def test_enqueue_many_stores_its_jobs_with_their_options(shop: Shop, on: On) -> None:
     outside = shop.send_receipt.using(key="one").enqueue(0)
 
     async def use(own: Own) -> None:
@@ -153,7 +153,7 @@ def test_many_come_in_together_with_their_options(shop: Shop, on: On) -> None:
 
 
 @MAIN_DRIVERS
-def test_many_are_all_or_none_though_the_transaction_goes_on(shop: Shop, on: On) -> None:
+def test_enqueue_many_is_atomic_even_if_the_transaction_continues_after_its_error(shop: Shop, on: On) -> None:
     def calls() -> Iterator[tuple[object, ...]]:
         yield from ((number,) for number in range(2_100))  # more than go into one statement
         yield ("no number",)
@@ -181,7 +181,7 @@ def test_many_are_all_or_none_though_the_transaction_goes_on(shop: Shop, on: On)
     "SQLAlchemy AsyncSession, asyncpg",
     "Django, psycopg",
 )
-def test_in_a_block_every_job_of_the_app_goes_over_the_connection(shop: Shop, on: On) -> None:
+def test_every_enqueue_in_a_scope_uses_the_scopes_connection(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         with pytest.raises(Undone):
             async with own.transaction():
@@ -215,7 +215,7 @@ def test_a_sleeping_worker_starts_the_job_promptly_once_it_is_committed(shop: Sh
 
 
 @MAIN_DRIVERS
-def test_a_connection_to_another_database_is_refused_and_goes_on_working(shop: Shop, on: On, driver: tuple[str, str]) -> None:
+def test_a_connection_to_another_database_is_refused_and_stays_usable(shop: Shop, on: On, driver: tuple[str, str]) -> None:
     if "Django" in driver[1]:  # it has the store wait for its commit: see test_django.py
         return
     both = r"the connection leads to .*(elsewhere\.db|template1).*, but the store is in .*(shop\.db|database db)"
@@ -231,7 +231,7 @@ def test_a_connection_to_another_database_is_refused_and_goes_on_working(shop: S
 
 
 @MAIN_DRIVERS
-def test_the_other_method_is_named_where_the_wrong_one_is_called(shop: Shop, on: On) -> None:
+def test_mixing_sync_and_async_raises_an_error_that_names_the_right_method(shop: Shop, on: On) -> None:
     async def use(own: Own) -> None:
         task = shop.send_receipt.using(connection=own.connection)
         if own.blocking:
@@ -260,7 +260,7 @@ def test_the_other_method_is_named_where_the_wrong_one_is_called(shop: Shop, on:
     "SQLAlchemy AsyncSession, asyncpg",
     "Django, psycopg",
 )
-def test_queues_keys_and_arguments_arrive_as_they_are(shop: Shop, on: On) -> None:
+def test_queues_keys_and_arguments_are_stored_unchanged(shop: Shop, on: On) -> None:
     words = [word for word in WORDS if word != "*"]
 
     async def use(own: Own) -> None:

@@ -1,4 +1,4 @@
-"""What cannot be is refused in words; what goes wrong where jobs are made stays what it is."""
+"""Unusable connections are refused with a clear error, and errors in the caller's own code propagate unchanged."""
 
 from __future__ import annotations
 
@@ -28,14 +28,14 @@ def test_an_unsupported_connection_is_refused_by_using_and_within(what: Any) -> 
             app.within(what)
 
 
-def test_cursors_pools_and_engines_are_none(postgres_shop: Shop) -> None:
+def test_a_cursor_or_an_engine_is_refused_as_a_connection(postgres_shop: Shop) -> None:
     with psycopg.connect(postgres_shop.url) as connection, an_engine(postgres_shop.url) as engine:
         for what in (connection.cursor(), engine):
             with pytest.raises(ConfigError, match="is not a supported connection"):
                 postgres_shop.app.within(what)
 
 
-def test_the_memory_store_is_in_no_database() -> None:
+def test_the_memory_store_refuses_the_callers_connection() -> None:
     with Rota("memory://") as app, closing(sqlite3.connect(":memory:")) as connection:
         with pytest.raises(NotSupported, match="memory:// cannot be reached through your connection"):
             app.named("t").using(connection=connection).enqueue()
@@ -55,7 +55,7 @@ def test_a_connection_of_another_kind_of_database_is_refused(postgres_shop: Shop
         postgres_shop.send_receipt.using(connection=other).enqueue(1)
 
 
-def test_a_database_in_memory_is_another_than_a_file(sqlite_shop: Shop) -> None:
+def test_a_connection_to_an_in_memory_database_is_refused_for_a_store_in_a_file(sqlite_shop: Shop) -> None:
     with closing(sqlite3.connect(":memory:")) as connection:
         with pytest.raises(
             ConfigError, match=r"leads to a SQLite database in memory, but the store is in the SQLite file .*shop\.db"
@@ -64,7 +64,7 @@ def test_a_database_in_memory_is_another_than_a_file(sqlite_shop: Shop) -> None:
         assert not connection.in_transaction
 
 
-def test_a_file_is_the_same_by_whatever_name(sqlite_shop: Shop, tmp_path: Path) -> None:
+def test_a_connection_through_a_symlink_to_the_stores_file_is_accepted(sqlite_shop: Shop, tmp_path: Path) -> None:
     (tmp_path / "alias").symlink_to(tmp_path, target_is_directory=True)
     with closing(sqlite3.connect(tmp_path / "alias" / "shop.db")) as connection, connection:
         sqlite_shop.send_receipt.using(connection=connection).enqueue(1)
@@ -82,7 +82,7 @@ def test_a_session_with_a_bind_for_each_class_gets_the_remedy(sqlite_shop: Shop)
     assert sqlite_shop.found() == ([], [1])
 
 
-def test_in_eager_mode_the_connection_is_looked_at_and_the_task_function_runs_at_once() -> None:
+def test_eager_mode_validates_the_connection_and_runs_the_task_function_at_once() -> None:
     ran = []
     app = Rota(eager=True)
 

@@ -231,7 +231,7 @@ def test_a_write_on_the_connection_of_an_ended_step_is_logged(shop: Shop, driver
         ("set local role pg_monitor; set local role none", None),
     ],
 )
-def test_a_restricted_transaction_names_the_way_out(work: Work, statements: str, advice: str | None) -> None:
+def test_a_restricted_transaction_works_or_fails_with_a_remedy(work: Work, statements: str, advice: str | None) -> None:
     async def report() -> None:
         await (await work.own()).run(statements)
 

@@ -39,7 +39,7 @@ def test_another_producer_waits_to_learn_whether_the_key_is_taken(postgres_shop:
     assert postgres_shop.found() == ([], [7 if commits else 8])
 
 
-def test_a_duplicate_in_an_open_transaction_blocks_nobody(postgres_shop: Shop) -> None:
+def test_a_duplicate_in_an_open_transaction_blocks_no_other_producer(postgres_shop: Shop) -> None:
     once = postgres_shop.send_receipt.using(key="k", key_until="forever")
     first = once.enqueue(7)
     with psycopg.connect(postgres_shop.url) as own:

@@ -71,7 +71,7 @@ def test_an_open_enqueue_under_the_key_delays_the_hand_over_but_not_the_worker(p
     assert (read, second.refresh().status) == ([1, 2], "succeeded")
 
 
-def test_a_job_that_finishes_in_its_transaction_hands_over(postgres_shop: Shop) -> None:
+def test_a_job_that_finishes_in_its_transaction_passes_unread_messages_to_the_next_job(postgres_shop: Shop) -> None:
     read = []
 
     @postgres_shop.app.task

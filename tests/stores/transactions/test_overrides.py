@@ -37,7 +37,7 @@ def prepare(app: Rota) -> None:
     """Store what `WRITES` clears and releases."""
     declare_deliver(app).using(key="order-1", key_until="forever").enqueue(0)
     app.set_limit("api", "9/m", key=9)
-    app.store.set_key_sizes([KeySize("of another app", '"a"', "1")])
+    app.store.set_key_sizes([KeySize("of another app", key='"a"', size="1")])
 
 
 WRITES: list[tuple[str, tuple[object, ...], dict[str, object]]] = [
@@ -106,7 +106,7 @@ def test_writes_follow_a_declared_transaction(sqlite_shop: Shop, where: str) -> 
         assert (job.refresh().status, stored(app)) == (status, expected)
 
 
-def test_writes_to_a_store_elsewhere_wait_for_djangos_commit(sqlite_shop: Shop) -> None:
+def test_writes_to_a_store_in_another_database_wait_for_djangos_commit(sqlite_shop: Shop) -> None:
     app = sqlite_shop.app
     prepare(app)
     with django_alias(sqlite_shop.elsewhere) as connection, app.within(connection), transaction.atomic("shop"):

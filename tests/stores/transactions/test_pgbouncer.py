@@ -1,4 +1,4 @@
-"""A caller whose connection goes through PgBouncer, to a store that is reached directly, and the other way round."""
+"""Transactional enqueue works when either the caller or the store connects through PgBouncer."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def pooled(bouncer: Bouncer, postgres_shop: Shop) -> str:
     return urlsplit(bouncer.url())._replace(path=urlsplit(postgres_shop.url).path).geturl()
 
 
-def test_psycopg_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
+def test_psycopg_enqueues_in_a_transaction_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
     for number in range(3):
         with psycopg.connect(pooled, prepare_threshold=None) as connection:
             postgres_shop.send_receipt.using(connection=connection).enqueue(number)
@@ -59,7 +59,7 @@ def test_a_sequence_is_locked_through_a_pooler_until_the_commit(postgres_shop: S
     assert [link.parent for link in postgres_shop.app.store.links(successor.id, 10)] == [head.id]
 
 
-def test_asyncpg_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
+def test_asyncpg_enqueues_in_a_transaction_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
     async def main() -> None:
         connection = await asyncpg.connect(pooled, statement_cache_size=0)
         async with connection.transaction():
@@ -78,7 +78,7 @@ def test_an_interruption_ends_only_its_own_session(postgres_shop: Shop, pooled: 
     assert postgres_shop._look("select number from orders") == [(2,)]
 
 
-def test_a_store_through_a_pooler(postgres_shop: Shop, pooled: str) -> None:
+def test_a_store_behind_a_pooler_accepts_a_direct_connection(postgres_shop: Shop, pooled: str) -> None:
     with Rota(pooled, schema=SCHEMA, pooler=True) as app, psycopg.connect(postgres_shop.url) as connection:
         app.named("send_receipt").using(connection=connection).enqueue(1)
         connection.commit()

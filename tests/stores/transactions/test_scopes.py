@@ -1,4 +1,4 @@
-"""Where a block holds, and where it does not: tasks, threads, apps, and what goes on after its end."""
+"""The extent of an `app.within` scope: asyncio tasks, threads, apps, and enqueues after its end."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def own(sqlite_shop: Shop) -> Iterator[sqlite3.Connection]:
     connection.close()
 
 
-def test_after_the_block_jobs_go_to_the_store_again(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_jobs_go_directly_to_the_store_after_a_scope(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with own, sqlite_shop.app.within(own):
         sqlite_shop.send_receipt.enqueue(1)
         assert sqlite_shop.found() == ([], [])
@@ -42,7 +42,7 @@ def test_after_the_block_jobs_go_to_the_store_again(sqlite_shop: Shop, own: sqli
     assert sqlite_shop.found() == ([], [1, 2])
 
 
-def test_after_an_async_block_jobs_go_to_the_store_again(sqlite_shop: Shop) -> None:
+def test_jobs_go_directly_to_the_store_after_an_async_scope(sqlite_shop: Shop) -> None:
     async def main() -> None:
         async with aiosqlite.connect(path_of(sqlite_shop.url)) as connection:
             async with sqlite_shop.app.within(connection):
@@ -54,7 +54,7 @@ def test_after_an_async_block_jobs_go_to_the_store_again(sqlite_shop: Shop) -> N
     assert sqlite_shop.found() == ([], [2])
 
 
-def test_a_block_ends_where_an_error_ends_it(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_an_exception_ends_the_scope(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with pytest.raises(KeyError), own, sqlite_shop.app.within(own):
         sqlite_shop.send_receipt.enqueue(1)
         raise KeyError
@@ -62,7 +62,7 @@ def test_a_block_ends_where_an_error_ends_it(sqlite_shop: Shop, own: sqlite3.Con
     assert sqlite_shop.found() == ([], [2])
 
 
-def test_an_inner_block_comes_first_and_the_outer_one_is_there_after_it(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_an_inner_scope_overrides_the_outer_one_until_it_ends(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     other = sqlite3.connect(path_of(sqlite_shop.url))
     with closing(other), sqlite_shop.app.within(own):
         with other, sqlite_shop.app.within(other):
@@ -72,7 +72,7 @@ def test_an_inner_block_comes_first_and_the_outer_one_is_there_after_it(sqlite_s
     own.rollback()
 
 
-def test_a_connection_that_is_given_comes_before_the_blocks(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_an_explicit_connection_overrides_the_scope(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     other = sqlite3.connect(path_of(sqlite_shop.url))
     with closing(other), sqlite_shop.app.within(own):
         with other:
@@ -80,13 +80,13 @@ def test_a_connection_that_is_given_comes_before_the_blocks(sqlite_shop: Shop, o
         assert sqlite_shop.found() == ([], [1])
 
 
-def test_each_app_has_blocks_of_its_own(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_a_scope_applies_only_to_its_own_app(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with Rota("memory://") as other, sqlite_shop.app.within(own):
         other.send("elsewhere")
         assert len(other.jobs()) == 1
 
 
-def test_another_thread_is_not_in_the_block(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_another_thread_is_not_in_the_scope(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with sqlite_shop.app.within(own):
         thread = threading.Thread(target=sqlite_shop.send_receipt.enqueue, args=(1,))
         thread.start()
@@ -94,7 +94,7 @@ def test_another_thread_is_not_in_the_block(sqlite_shop: Shop, own: sqlite3.Conn
         assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_block_begins_once(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_an_open_scope_cannot_be_entered_again(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     block = sqlite_shop.app.within(own)
     with block, pytest.raises(ConfigError, match="is already open"), block:
         pass
@@ -103,7 +103,7 @@ def test_a_block_begins_once(sqlite_shop: Shop, own: sqlite3.Connection) -> None
     assert sqlite_shop.found() == ([], [1])
 
 
-def test_a_copy_of_the_context_leaves_the_block_when_it_ends(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_a_copy_of_the_context_leaves_the_scope_when_the_scope_ends(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     with own, sqlite_shop.app.within(own):
         context = copy_context()
         context.run(sqlite_shop.send_receipt.enqueue, 1)
@@ -112,7 +112,7 @@ def test_a_copy_of_the_context_leaves_the_block_when_it_ends(sqlite_shop: Shop, 
     assert sqlite_shop.found() == ([], [1, 2])
 
 
-def test_a_block_that_another_context_ends_has_ended(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
+def test_a_scope_can_be_ended_from_another_context(sqlite_shop: Shop, own: sqlite3.Connection) -> None:
     """As generators do that a framework begins in one context and ends in another."""
 
     @contextmanager
@@ -128,7 +128,7 @@ def test_a_block_that_another_context_ends_has_ended(sqlite_shop: Shop, own: sql
     assert sqlite_shop.found() == ([], [1, 2])
 
 
-def test_tasks_that_begin_inside_take_turns_and_others_are_not_in_it(postgres_shop: Shop) -> None:
+def test_only_asyncio_tasks_started_in_a_scope_share_its_connection(postgres_shop: Shop) -> None:
     async def main() -> None:
         go = asyncio.Event()
 
@@ -150,7 +150,7 @@ def test_tasks_that_begin_inside_take_turns_and_others_are_not_in_it(postgres_sh
 
 
 @pytest.mark.slow
-def test_one_threads_rollback_in_a_block_keeps_another_threads_jobs(postgres_shop: Shop) -> None:
+def test_one_threads_rollback_in_a_scope_keeps_another_threads_jobs(postgres_shop: Shop) -> None:
     """Both make a savepoint on the same connection, since they enqueue more than is sent at once."""
     inside, go_on = threading.Event(), threading.Event()
 
@@ -201,14 +201,14 @@ def test_a_thread_local_connection_proxy_does_not_block_other_threads(
     postgres_shop: Shop, opened: Callable[[str], Any]
 ) -> None:
     """One that waits for a key would keep that from being given back."""
-    answers: list[bool] = []
+    existed: list[bool] = []
     with opened(postgres_shop.url) as (own, atomic):
         task = postgres_shop.send_receipt.using(connection=own)
 
         def wait_for_the_key() -> None:
             try:
                 with atomic():
-                    answers.append(task.using(key="k").enqueue(3).existed)
+                    existed.append(task.using(key="k").enqueue(3).existed)
             finally:
                 getattr(own, "remove", own.close)()
 
@@ -224,7 +224,7 @@ def test_a_thread_local_connection_proxy_does_not_block_other_threads(
                 task.enqueue(2)
                 rescue.cancel()
         waiter.join()
-    assert answers == [True]
+    assert existed == [True]
     assert postgres_shop.found() == ([], [1, 2])
 
 
@@ -233,7 +233,7 @@ def end_those_who_wait(url: str) -> None:
         admin.execute("select pg_terminate_backend(pid) from pg_locks where not granted")
 
 
-def test_sending_by_name_is_in_the_block_too(postgres_shop: Shop) -> None:
+def test_sending_by_name_uses_the_scope(postgres_shop: Shop) -> None:
     async def main() -> None:
         connection = await asyncpg.connect(**asyncpg_place(postgres_shop.url))
         async with postgres_shop.app.within(connection):
@@ -249,7 +249,7 @@ def test_sending_by_name_is_in_the_block_too(postgres_shop: Shop) -> None:
     assert postgres_shop.found() == ([], [])
 
 
-def test_an_eager_task_function_is_in_no_block() -> None:
+def test_an_eager_task_function_runs_outside_the_scope() -> None:
     app = Rota(eager=True)
     seen = []
 
@@ -283,7 +283,7 @@ def test_a_worker_that_falls_asleep_between_the_enqueue_and_the_commit_finds_the
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
-def test_task_functions_that_are_drained_inside_of_a_block_are_not_in_it(kind: str, request: pytest.FixtureRequest) -> None:
+def test_task_functions_that_are_drained_in_a_scope_run_outside_it(kind: str, request: pytest.FixtureRequest) -> None:
     shop: Shop = request.getfixturevalue(f"{kind}_shop")
 
     @shop.app.task(name="order")
@@ -334,6 +334,6 @@ print(os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="there is no fork here")
 @pytest.mark.slow
-def test_in_a_forked_child_nobody_has_a_turn() -> None:
+def test_a_forked_child_inherits_no_held_connection_lock() -> None:
     done = warm.run([sys.executable, "-c", FORKED], capture_output=True, text=True, timeout=60, check=True)
     assert done.stdout == "0\n"

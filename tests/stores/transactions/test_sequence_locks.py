@@ -37,7 +37,7 @@ def test_a_large_call_delays_only_its_own_sequences(postgres_shop: Shop) -> None
 
 def test_a_bulk_retry_does_not_wait_for_another_sequence(postgres_shop: Shop) -> None:
     shop = postgres_shop
-    jobs = fan_out(shop, None, "north", MANY)
+    jobs = fan_out(shop, connection=None, tenant="north", sequences=MANY)
     for job in jobs:
         job.cancel()
     with psycopg.connect(shop.url) as other, psycopg.connect(shop.url, options=IMPATIENT) as own:
@@ -47,7 +47,7 @@ def test_a_bulk_retry_does_not_wait_for_another_sequence(postgres_shop: Shop) ->
     assert len(shop.app.jobs(status="queued", limit=1_000)) == MANY + 1
 
 
-def test_more_sequences_take_no_more_room_in_the_lock_table(postgres_shop: Shop) -> None:
+def test_more_sequences_take_no_more_entries_in_the_lock_table(postgres_shop: Shop) -> None:
     shop = postgres_shop
     with psycopg.connect(shop.url) as connection:
         counts = set()
@@ -61,11 +61,11 @@ def test_more_sequences_take_no_more_room_in_the_lock_table(postgres_shop: Shop)
 
 def test_pruning_deletes_the_rows_of_unlocked_sequences(postgres_shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:
     shop = postgres_shop
-    shop.app.store.prune({}, 1)  # the rows of earlier tests
-    fan_out(shop, None, "north", 6)
+    shop.app.store.prune({}, limit=1)  # the rows of earlier tests
+    fan_out(shop, connection=None, tenant="north", sequences=6)
     monkeypatch.setattr(retention, "_SEQUENCE_LOCK_BATCH", 2)
     with psycopg.connect(shop.url) as connection:
         fan_out(shop, connection, "north", 1)
-        shop.app.store.prune({}, 1)
+        shop.app.store.prune({}, limit=1)
         left = connection.execute(SQL("select name from {}.rota_sequence_locks").format(Identifier(SCHEMA)))
         assert left.fetchall() == [("north0",)]

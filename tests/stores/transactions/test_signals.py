@@ -48,7 +48,7 @@ def test_a_signal_commits_and_rolls_back_with_the_transaction(shop: Shop, on: Ca
 @pytest.mark.slow
 @pytest.mark.parametrize("late", [False, True])
 @on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
-def test_a_signal_passes_the_waits_that_timed_out(shop: Shop, on: Callable[..., None], late: bool) -> None:
+def test_a_signal_skips_the_waits_that_timed_out(shop: Shop, on: Callable[..., None], late: bool) -> None:
     snoozed: list[bool] = []
 
     @shop.app.task(keep_result=True)
@@ -164,7 +164,7 @@ def test_messages_and_their_ids_commit_and_roll_back_with_the_transaction(shop: 
     assert job.result() == [2, 4]
 
 
-def test_a_snapshot_that_lacks_messages_cannot_put_its_own_before_them(postgres_shop: Shop) -> None:
+def test_a_post_from_a_snapshot_that_lacks_earlier_messages_is_refused(postgres_shop: Shop) -> None:
     @postgres_shop.app.task(keep_result=True)
     def read() -> list[str]:
         first = current_job().receive_next("turn", str)

@@ -54,7 +54,7 @@ def test_a_rollback_undoes_the_step_and_a_commit_keeps_it(shop, on, explicit):
 
 @pytest.mark.slow
 @on_drivers("sqlite3", "aiosqlite", "psycopg", "asyncpg")
-def test_a_caught_error_and_a_repeated_transaction(shop, on):
+def test_a_caught_step_error_is_replayed_and_a_rolled_back_step_runs_again(shop, on):
     calls = []
 
     @shop.app.task(name="pay", retry="0s", strict_steps="off")

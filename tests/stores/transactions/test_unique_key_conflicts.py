@@ -1,4 +1,4 @@
-"""Several transactions want one key: whoever comes later waits for the end of the first."""
+"""When several transactions enqueue with one unique key, the later ones wait for the first to end."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ from support.workers import eventually
 
 
 def test_an_enqueue_waits_for_the_open_transaction_that_took_its_key(postgres_shop: Shop) -> None:
-    answers = []
+    enqueued = []
 
     def other() -> None:
-        answers.append(postgres_shop.send_receipt.using(key="k").enqueue(2))
+        enqueued.append(postgres_shop.send_receipt.using(key="k").enqueue(2))
 
     for number, end in ((1, "rollback"), (3, "commit")):
         thread = threading.Thread(target=other)
@@ -33,18 +33,18 @@ def test_an_enqueue_waits_for_the_open_transaction_that_took_its_key(postgres_sh
                     eventually(lambda: admin.execute(waiting).fetchone() == (1,))  # noqa: B023  # it is called in this round
                 connection.rollback()
                 thread.join()
-                assert not answers[0].existed
+                assert not enqueued[0].existed
             else:
-                assert (held, held.existed) == (answers[0], True)
+                assert (held, held.existed) == (enqueued[0], True)
 
 
 @pytest.mark.parametrize("kind", ["sqlite", "postgres"])
 @pytest.mark.slow
-def test_of_many_transactions_at_once_one_gets_the_key(kind: str, request: pytest.FixtureRequest) -> None:
+def test_only_one_of_many_concurrent_transactions_gets_the_key(kind: str, request: pytest.FixtureRequest) -> None:
     shop: Shop = request.getfixturevalue(f"{kind}_shop")
     rounds, threads = 15, 6
     barrier = threading.Barrier(threads)
-    answers: list[tuple[int, str, bool]] = []
+    enqueued: list[tuple[int, str, bool]] = []
 
     def enqueue() -> None:
         with (
@@ -58,7 +58,7 @@ def test_of_many_transactions_at_once_one_gets_the_key(kind: str, request: pytes
                     connection.execute("begin immediate")
                 job = shop.send_receipt.using(connection=connection, key=f"round {number}").enqueue(number)
                 connection.commit()
-                answers.append((number, job.id, job.existed))
+                enqueued.append((number, job.id, job.existed))
 
     running = [threading.Thread(target=enqueue) for _ in range(threads)]
     for thread in running:
@@ -66,7 +66,7 @@ def test_of_many_transactions_at_once_one_gets_the_key(kind: str, request: pytes
     for thread in running:
         thread.join()
     for number in range(rounds):
-        mine = [(job, existed) for found, job, existed in answers if found == number]
+        mine = [(job, existed) for found, job, existed in enqueued if found == number]
         assert len(mine) == threads
         assert len({job for job, _ in mine}) == 1
         assert [existed for _, existed in mine].count(False) == 1

@@ -52,7 +52,7 @@ def test_links_commit_and_roll_back_with_the_transaction(shop: Shop, on: Callabl
 
 
 @pytest.mark.slow
-def test_only_a_later_job_of_a_generator_has_links(postgres_shop: Shop) -> None:
+def test_links_are_stored_if_only_a_late_job_of_a_generator_has_any(postgres_shop: Shop) -> None:
     store = postgres_shop.app.store
     parent = new(task="z", key="z", expires=MINUTE)
     follower = new(task="a", after=after(parent.id))
@@ -82,7 +82,7 @@ def test_an_open_transaction_does_not_delay_the_parent(postgres_shop: Shop, ends
 
 @pytest.mark.parametrize("commits", [True, False])
 @pytest.mark.slow
-def test_a_parent_that_finishes_in_an_open_transaction_delays_nobody(postgres_shop: Shop, commits: bool) -> None:
+def test_a_parent_that_finishes_in_an_open_transaction_delays_no_other_operation(postgres_shop: Shop, commits: bool) -> None:
     store = postgres_shop.app.store
     worker = join(store)
     parent, sibling = running(store, worker), running(store, worker)

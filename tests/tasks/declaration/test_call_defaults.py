@@ -32,7 +32,7 @@ def test_each_call_gets_its_own_key_and_is_debounced(store_url):
         assert sorted(ran) == [(0, "x"), (0, "y"), (1, "e"), (2, "d")]
 
 
-def test_using_replaces_them_under_its_own_rules():
+def test_using_overrides_the_declared_defaults_and_checks_the_combination():
     with Rota("memory://") as app:
         reindex, _ = declare(app)
         row = reindex.using(key="all", delay=0, replace=False).enqueue(1).refresh().row
@@ -51,7 +51,7 @@ def test_using_replaces_them_under_its_own_rules():
         ({"max_delay": 1}, "shorter than delay"),
     ],
 )
-def test_a_mistake_is_named_at_the_declaration(options, message):
+def test_an_invalid_default_is_refused_at_the_declaration(options, message):
     with Rota("memory://") as app, pytest.raises(ConfigError, match=message):
         declare(app, **options)
 

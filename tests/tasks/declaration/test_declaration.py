@@ -1,4 +1,4 @@
-"""What `@app.task` refuses, and in which words."""
+"""The declarations that `@app.task` refuses, and its error messages."""
 
 from __future__ import annotations
 
@@ -24,26 +24,26 @@ def app() -> Iterator[Rota]:
 
 def refused(app: Rota, **options: Any) -> str:
     """What the app says to a task with these options; it must not have registered it."""
-    with pytest.raises(ConfigError) as said:
+    with pytest.raises(ConfigError) as raised:
 
         @app.task(**options)
         def anything() -> None: ...
 
     assert app.tasks == {}
-    return str(said.value)
+    return str(raised.value)
 
 
 @pytest.mark.parametrize("name", NO_NAMES)
 @pytest.mark.parametrize("option", ["queue", "name"])
 def test_an_invalid_name_is_refused_at_the_declaration(app: Rota, option: str, name: Any) -> None:
-    said = refused(app, **{option: name})
-    assert said.startswith("task=" if option == "name" else "queue=")
-    assert "1 to 200 characters" in said or "must not contain control characters" in said
-    assert len(said) < 200
+    message = refused(app, **{option: name})
+    assert message.startswith("task=" if option == "name" else "queue=")
+    assert "1 to 200 characters" in message or "must not contain control characters" in message
+    assert len(message) < 200
 
 
 @pytest.mark.parametrize("priority", [True, 1.5, "high", 2**31, -(2**31), float("nan")])
-def test_a_priority_that_is_no_whole_number_is_refused(app: Rota, priority: Any) -> None:
+def test_a_priority_that_is_not_an_integer_is_refused(app: Rota, priority: Any) -> None:
     assert refused(app, priority=priority).startswith(f"priority={priority!r}: a priority must be a whole number between")
 
 
@@ -66,8 +66,8 @@ def test_a_timeout_in_which_nothing_can_run_is_refused(app: Rota, timeout: Any) 
 
 @pytest.mark.parametrize("retry", ["often", object(), [], ValueError, {"x": 5}, -1, lambda: 5])
 def test_an_unknown_retry_is_refused(app: Rota, retry: Any) -> None:
-    said = refused(app, retry=retry)
-    assert said.startswith(("retry", "Waits", "Fixed"))
+    message = refused(app, retry=retry)
+    assert message.startswith(("retry", "Waits", "Fixed"))
 
 
 @pytest.mark.parametrize("option", ["keep_result", "isolated"])
@@ -93,11 +93,11 @@ def test_two_tasks_of_one_name_are_refused_and_the_first_stays(app: Rota) -> Non
 
 
 def test_an_isolated_task_must_be_importable(app: Rota) -> None:
-    assert "is isolated, but" in (said := refused(app, isolated=True))
-    assert said.endswith("define it at the top of a module")
+    assert "is isolated, but" in (message := refused(app, isolated=True))
+    assert message.endswith("define it at the top of a module")
 
 
-def test_a_generator_function_is_no_task(app: Rota) -> None:
+def test_a_generator_function_is_refused(app: Rota) -> None:
     def plain() -> Iterator[int]:
         yield 1
 
@@ -123,12 +123,12 @@ def test_a_callable_without_a_name_needs_an_explicit_one(app: Rota) -> None:
     assert app.tasks == {"add": task}
 
 
-def test_a_task_is_called_by_its_module_and_name(app: Rota) -> None:
+def test_a_task_is_named_after_its_module_and_function(app: Rota) -> None:
     @app.task
     def ship() -> None:
         """Ship it."""
 
-    name = "test_declaration.test_a_task_is_called_by_its_module_and_name.<locals>.ship"
+    name = "test_declaration.test_a_task_is_named_after_its_module_and_function.<locals>.ship"
     assert (ship.name, repr(ship), ship.__doc__, ship.__name__) == (name, f"<Task {name}>", "Ship it.", "ship")
 
 
@@ -179,12 +179,12 @@ def test_a_retention_that_is_not_a_duration_is_refused(setting: str, age: Any) -
 
 
 @pytest.mark.parametrize("limit", [0, -1, True, 1.5, "16 MB", None])
-def test_a_payload_limit_that_is_no_number_of_bytes_is_refused(limit: Any) -> None:
+def test_a_payload_limit_that_is_not_a_number_of_bytes_is_refused(limit: Any) -> None:
     with pytest.raises(ConfigError, match=r"^max_payload=.*: pass a number of bytes"):
         Rota("memory://", max_payload=limit)
 
 
-def test_a_clock_is_a_function() -> None:
+def test_a_clock_that_is_not_callable_is_refused() -> None:
     with pytest.raises(ConfigError, match=r"^clock=5: pass a function that returns an aware datetime"):
         Rota("memory://", clock=5)  # type: ignore[arg-type]
 
@@ -201,7 +201,7 @@ def test_a_lease_too_short_for_its_heartbeats_is_refused(app: Rota, lease: Any) 
 
 
 @pytest.mark.parametrize("lease", [-1, float("nan"), "long", True])
-def test_a_lease_is_a_duration(app: Rota, lease: Any) -> None:
+def test_a_lease_that_is_not_a_duration_is_refused(app: Rota, lease: Any) -> None:
     with pytest.raises(ConfigError, match=r"^lease="):
         Worker(app, lease=lease)
 

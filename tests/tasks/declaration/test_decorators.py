@@ -260,7 +260,7 @@ def test_a_wrapper_without_source_code_is_read_by_its_parameters(app: Rota) -> N
     assert result_of(app, functools.wraps(greet)(wrapper), "ada") == "ada!"
 
 
-def test_a_stated_signature_is_believed(app: Rota) -> None:
+def test_the_explicit_signature_of_a_wrapper_is_used(app: Rota) -> None:
     wrapper: Any = functools.wraps(greet)(lambda *args, **kwargs: greet("ada", *args, **kwargs))
     wrapper.__signature__ = inspect.signature(functools.partial(greet, "ada"))
     assert result_of(app, wrapper, "?") == "ada?"
@@ -301,7 +301,7 @@ def test_a_decorator_that_hides_names_is_named_as_the_cause(app: Rota) -> None:
         app.task(decorator_without_wraps(agreet))
 
 
-def test_a_wrapper_that_changes_positional_arguments_as_it_passes_them_on_gets_them(app: Rota) -> None:
+def test_a_wrapper_that_transforms_positional_arguments_gets_them_by_position(app: Rota) -> None:
     def shouting(function):
         @functools.wraps(function)
         def wrapper(*args, **kwargs):

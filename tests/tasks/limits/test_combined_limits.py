@@ -23,7 +23,7 @@ def test_each_key_has_a_partition_of_its_own(clocked: Rota) -> None:
     assert [(partition.key, partition.held) for partition in clocked.limits()] == [('"a"', 2), ('"b"', 0), ('"c"', 0)]
 
 
-def test_a_job_by_name_alone_is_limited_like_any_other(clocked: Rota) -> None:
+def test_a_job_that_is_sent_by_name_is_limited_like_any_other(clocked: Rota) -> None:
     @clocked.task(name="call", rate=Limit("1/m", key=lambda tenant: tenant))
     def call(tenant: str) -> None: ...
 

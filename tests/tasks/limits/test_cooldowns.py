@@ -1,4 +1,4 @@
-"""A job that met a limit of somebody else's reports it, and those behind it wait."""
+"""A job that hits an external limit reports it, and the other jobs under its limit wait."""
 
 from __future__ import annotations
 
@@ -15,13 +15,13 @@ from support.apps import Clock
 pytestmark = pytest.mark.all_stores
 
 
-def test_a_reported_limit_holds_every_job_under_it_until_then(clocked: Rota, clock: Clock) -> None:
+def test_a_reported_limit_holds_every_job_under_it_until_the_cooldown_ends(clocked: Rota, clock: Clock) -> None:
     partner = Limit("10/s", name="partner")
-    answers = [429, 200, 200]
+    statuses = [429, 200, 200]
 
     @clocked.task(name="send", rate=partner)
     def send() -> None:
-        if answers.pop(0) == 429:
+        if statuses.pop(0) == 429:
             raise Retry(30, "busy", limit=True)
 
     clocked.task(name="ask", rate=partner)(lambda: None)
@@ -94,12 +94,12 @@ def test_a_shorter_cooldown_does_not_shorten_a_longer_one(clocked: Rota, clock: 
 @pytest.mark.parametrize("wait", [timedelta(days=30), 1e18])
 def test_a_cooldown_lasts_a_day_at_most(clocked: Rota, clock: Clock, wait: Any) -> None:
     """Nobody but time opens it again, and a partner may say anything."""
-    said = [wait]
+    delays = [wait]
 
     @clocked.task(name="call", rate="1/s", max_attempts=2)
     def call() -> None:
-        if said:
-            raise Retry(said.pop(), limit=True)
+        if delays:
+            raise Retry(delays.pop(), limit=True)
 
     first, second = call.enqueue_many([()] * 2)
     assert [str(event) for event in clocked.drain()] == ["failed call on attempt 1: the task asked for another attempt"]

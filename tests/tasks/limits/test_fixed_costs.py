@@ -15,13 +15,13 @@ def app(store_url: str) -> Iterator[Rota]:
 
 
 @pytest.mark.parametrize(("cost", "starts"), [(3, 2), (lambda: 3, 2), (0, 9)])
-def test_each_job_pays_it(app, cost, starts):
+def test_each_job_pays_a_fixed_cost(app, cost, starts):
     call = app.task(name="call", rate=Limit("1/s", cost=cost))(lambda number: None)
     call.enqueue_many([(1,)] * 9)
     assert len(drain_through(app, 5)) == starts
 
 
-def test_each_item_of_a_batch_pays_it(app):
+def test_each_item_of_a_batch_pays_a_fixed_cost(app):
     sizes = []
 
     @app.batch(size=4, wait=1, rate=Limit("1/h", burst=6, cost=3))

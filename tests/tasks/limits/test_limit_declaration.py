@@ -1,4 +1,4 @@
-"""Limits as tasks declare them: what may be written, what is refused where the task is declared, and what a claim asks."""
+"""Limit declarations: the accepted forms, what is refused at the declaration, and the partitions that a claim looks up."""
 
 from __future__ import annotations
 
@@ -67,13 +67,15 @@ def test_a_task_without_limits_has_none(here: Rota) -> None:
     ],
     ids=repr_of,
 )
-def test_limits_are_declared_alone_together_and_several_at_once(here: Rota, options: Any, found: dict[str, object]) -> None:
+def test_concurrency_and_rate_limits_can_be_declared_alone_or_combined(
+    here: Rota, options: Any, found: dict[str, object]
+) -> None:
     assert limits(declared(here, **options)) == found
     assert limit_registry(here).sizes({}) == found
 
 
 @pytest.mark.parametrize(
-    ("options", "said"),
+    ("options", "message"),
     [
         ({"concurrency": 0}, "concurrency=0: from 1 to"),
         ({"concurrency": -1}, "concurrency=-1: from 1 to"),
@@ -95,10 +97,10 @@ def test_limits_are_declared_alone_together_and_several_at_once(here: Rota, opti
     ],
     ids=repr_of,
 )
-def test_an_invalid_limit_is_refused_where_the_task_is_declared(here: Rota, options: Any, said: str) -> None:
+def test_an_invalid_limit_is_refused_where_the_task_is_declared(here: Rota, options: Any, message: str) -> None:
     with pytest.raises(ConfigError) as refused:
         declared(here, **options)
-    assert said in str(refused.value)
+    assert message in str(refused.value)
     assert here.tasks == {}
     assert here._limit_registry is None
 
@@ -124,7 +126,7 @@ def test_tasks_that_share_a_name_must_agree(here: Rota) -> None:
     assert limit_registry(here).tasks_of("partner") == ["one"]
 
 
-def test_a_size_that_was_set_outweighs_the_declared_one(here: Rota) -> None:
+def test_a_size_that_was_set_at_run_time_overrides_the_declared_one(here: Rota) -> None:
     declared(here, concurrency=2, rate="10/m")
     name = "concurrency of build"
     assert limit_registry(here).sizes({name: Concurrency(5)})[name] == Concurrency(5)
@@ -134,9 +136,9 @@ def test_a_size_that_was_set_outweighs_the_declared_one(here: Rota) -> None:
 
 def test_a_job_is_in_the_partition_of_its_key_however_its_arguments_were_given(here: Rota) -> None:
     declared(here, concurrency=[Limit(2, key=lambda tenant, report: (tenant, report)), 20])
-    room = Partition("concurrency of build by tenant, report", '["acme",1]')
+    partition = Partition("concurrency of build by tenant, report", '["acme",1]')
     for args in ('{"tenant":"acme"}', '{"*":["acme"]}', '{"*":["acme",1]}', '{"report":1,"tenant":"acme"}'):
-        assert limit_registry(here).instances("id", "build", args) == (room, Partition("concurrency of build"))
+        assert limit_registry(here).instances("id", "build", args) == (partition, Partition("concurrency of build"))
 
 
 @pytest.mark.parametrize("args", ["{}", '{"shop":1}', '{"tenant":7}', "[]", "no json", ""])
@@ -158,7 +160,7 @@ def test_a_job_without_a_usable_key_is_remembered_for_its_claim(here: Rota) -> N
     assert "the key of limit 'concurrency of build by tenant' raised KeyError" in str(limit_registry(here).key_errors.pop("id"))
 
 
-def test_only_so_many_jobs_without_a_key_are_remembered(here: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_number_of_remembered_key_errors_is_bounded(here: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.tasks.limits.registry._MAX_KEY_ERRORS", 10)
     declared(here, concurrency=Limit(2, key=lambda tenant: object()))
     for number in range(15):

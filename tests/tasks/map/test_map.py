@@ -1,4 +1,4 @@
-"""`Task.map` beside a real worker."""
+"""`Task.map` with a real worker."""
 
 import asyncio
 import csv
@@ -83,7 +83,7 @@ def test_errors_are_raised_or_yielded_at_their_position(app):
             next(results)
 
 
-def test_a_job_that_is_deleted_is_an_error_and_no_wait(app):
+def test_a_deleted_job_gives_an_error_instead_of_a_hang(app):
     threading.Thread(target=lambda: [job.delete() for job in eventually(app.jobs)]).start()
     assert [type(each) for each in inverse_of(app).map([1, 2], return_exceptions=True)] == [JobNotFound] * 2
 
@@ -201,7 +201,7 @@ def test_progress_ends_with_the_counts(capsys):
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_an_iterable_may_reuse_its_row_and_fails_after_the_results_before(is_async):
+def test_an_iterable_may_reuse_its_row_and_its_error_follows_the_earlier_results(is_async):
     results = []
 
     def rows():
@@ -288,7 +288,7 @@ def stuck_at_zero(app, ran):
     return stuck
 
 
-def test_other_items_go_on_while_one_awaits_a_retry_and_it_is_named(app, caplog, capsys, monkeypatch):
+def test_other_items_continue_while_one_awaits_a_retry_and_the_log_names_it(app, caplog, capsys, monkeypatch):
     monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
     monkeypatch.setattr("rota.tasks.map.run._MAX_WINDOWS", 5)
     monkeypatch.setattr("rota._utils.progress_bar._LINE_INTERVAL", 0)
@@ -385,7 +385,7 @@ def test_a_task_without_a_result_reports_its_failure_and_a_late_result_is_no_tim
     assert ("never iterated" in caplog.text, [each for each in threading.enumerate() if each.name == "rota-map"]) == (False, [])
 
 
-def test_a_job_that_is_not_yet_slow_keeps_the_window(app, go, monkeypatch):
+def test_map_reads_no_further_than_its_buffer_until_a_job_counts_as_slow(app, go, monkeypatch):
     monkeypatch.setattr("rota.tasks.map.run._SLOW_AFTER", 3600)
     wait, numbers = app.task(name="wait", keep_result=True)(lambda number: number or go.wait(60)), itertools.count()
     with working(app):

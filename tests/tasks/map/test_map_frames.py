@@ -53,7 +53,7 @@ def test_rows_fill_parameters_and_the_item_of_a_batch(app, table):
     assert [list(single.map(table())), list(together.map(table()))] == [expected] * 2
 
 
-def test_a_column_of_dates(app):
+def test_a_column_of_timestamps_is_converted_to_dates(app):
     @app.task(keep_result=True)
     def remind(due: date | None) -> str:
         return str(due)
@@ -75,7 +75,7 @@ def test_a_refusal_names_the_column_and_the_value(app):
         remind.map(pd.DataFrame(columns=["due_on", "due_on"]))
 
 
-def test_a_time_with_nanoseconds_is_refused_for_them(app):
+def test_a_timestamp_with_nanoseconds_is_refused(app):
     @app.task
     def remind(at: datetime) -> None: ...
 
@@ -92,7 +92,7 @@ def test_the_named_levels_of_an_index_are_columns(app):
     assert list(bill.map(pd.DataFrame({"order_id": [1, 2]}, index=index))) == ["1 USD", "2 CHF"]
 
 
-def test_parameters_without_annotations(app):
+def test_columns_fill_parameters_without_annotations(app):
     whole = app.task(name="whole", keep_result=True)(lambda row, scale=1: row)
     others = app.task(name="others", keep_result=True)(lambda a, b, **more: more)
     bill = app.task(name="bill", keep_result=True)(lambda order_id, currency="EUR": [order_id, currency])

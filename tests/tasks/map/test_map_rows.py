@@ -81,7 +81,7 @@ def test_a_row_that_does_not_fit_is_an_error(app):
         assert words in str(errors[index])
 
 
-def test_columns_with_missing_values_and_whole_rows(app):
+def test_missing_values_become_none_in_columns_and_in_whole_rows(app):
     @app.task(keep_result=True)
     def pair(count: int | None, size: Literal["s", None] = "s") -> str:
         return f"{count!r} {size}"
@@ -172,7 +172,7 @@ def test_results_name_their_items(app):
     assert [(item["a"], result) for item, result in add.map(row for row["a"] in (1, 2)).with_items()] == [(1, 2), (2, 3)]
 
 
-def test_a_default_types_an_unannotated_parameter_and_doubt_is_logged(app, caplog):
+def test_a_default_types_an_unannotated_parameter_and_ambiguity_is_logged(app, caplog):
     @app.task(keep_result=True)
     def send(email, copies=1, urgent=False):
         return [email, copies, urgent]
@@ -185,7 +185,7 @@ def test_a_default_types_an_unannotated_parameter_and_doubt_is_logged(app, caplo
     assert (next(send.map([("a", 2)]))[0], caplog.text.count("whole as")) == (["a", 2], 2)
 
 
-def test_arrays_are_results(app):
+def test_numpy_arrays_can_be_results(app):
     @app.task(keep_result=True)
     def typed(values: NDArray[np.float32]) -> NDArray[np.float32]:
         return values * 2

@@ -22,80 +22,80 @@ class Turn:
 
 
 @pytest.fixture
-def said():
+def handled():
     return []
 
 
 @pytest.fixture
-def chat(app, said):
+def chat(app, handled):
     @app.task(keep_result=True)
     def chat() -> list[str]:
-        job, heard = current_job(), []
-        while heard[-1:] != ["bye"]:
+        job, received = current_job(), []
+        while received[-1:] != ["bye"]:
             try:
-                heard.append(job.receive_next("turn", Turn, timeout="1h").text)
+                received.append(job.receive_next("turn", Turn, timeout="1h").text)
             except WaitTimeout:
-                heard.append("…")
-            job.step(f"answer {len(heard)}", said.append, heard[-1])
-        return heard
+                received.append("…")
+            job.step(f"answer {len(received)}", handled.append, received[-1])
+        return received
 
     return chat
 
 
-def say(job, *texts):
+def post_turns(job, *texts):
     return [job.post("turn", Turn(text), id=text) for text in texts]
 
 
 @pytest.mark.all_stores
-def test_messages_come_in_order_around_timeouts_and_replays(app, chat, said):
+def test_messages_come_in_order_around_timeouts_and_replays(app, chat, handled):
     job = chat.enqueue()
-    assert say(job, "a", "b", "a") == [True, True, False]
+    assert post_turns(job, "a", "b", "a") == [True, True, False]
     with replay_after_each_step(app):
         drain_through(app, minutes=150)
-        assert say(job, "b", "c") == [False, True]
+        assert post_turns(job, "b", "c") == [False, True]
         app.drain()
         assert [each.verdict for each in rehearse(app)] in ([], ["ok"])
-        say(job, "bye", "unread")
+        post_turns(job, "bye", "unread")
         app.drain()
-    assert job.result() == said == ["a", "b", "…", "…", "c", "bye"]
+    assert job.result() == handled == ["a", "b", "…", "…", "c", "bye"]
     assert [(step.name, step.value) for step in job.steps() if step.kind == "message"][:2] == [
         ("turn #1", {"text": "a"}),
         ("turn #2", {"text": "b"}),
     ]
-    assert say(job, "bye") == [False]
+    assert post_turns(job, "bye") == [False]
     with pytest.raises(MoveRefused, match="cannot receive a message"):
-        say(job, "more")
+        post_turns(job, "more")
 
 
 def test_a_message_wins_until_the_job_has_recorded_the_timeout(app, chat):
     job = chat.enqueue()
     app.drain()
     app.clock.move(hours=5)
-    say(job, "bye")
+    post_turns(job, "bye")
     app.drain()
     assert job.result() == ["bye"]
 
 
 @pytest.mark.all_stores
-def test_a_message_that_does_not_fit_fails_the_job_and_a_retry_drops_only_that(app, chat, said):
+def test_a_message_that_does_not_fit_fails_the_job_and_a_retry_drops_only_that(app, chat, handled):
     job = chat.enqueue()
-    say(job, "a")
+    post_turns(job, "a")
     job.post("turn", 7)
-    say(job, "bye")
+    post_turns(job, "bye")
     app.drain()
     assert (job.refresh().status, "drops this message" in job.reason) == ("failed", True)
     job.retry()
     app.drain()
-    assert job.result() == said == ["a", "bye"]
+    assert job.result() == handled == ["a", "bye"]
 
 
-def test_a_retry_from_a_step_can_keep_the_messages_after_it(app, chat, said):
+def test_a_retry_from_a_step_can_keep_the_messages_after_it(app, chat, handled):
     job = chat.enqueue()
-    say(job, "a", "b", "bye")
+    post_turns(job, "a", "b", "bye")
     app.drain()
     job.retry(from_step="turn #2", keep_signals=True)
     app.drain()
-    assert (job.result(), said) == (["a", "b", "bye"], ["a", "b", "bye", "b", "bye"])
+    assert (job.result(), handled) == (["a", "b", "bye"], ["a", "b", "bye", "b", "bye"])
 
 
 @pytest.mark.all_stores
@@ -122,7 +122,7 @@ def test_the_message_of_a_wait_that_lost_a_race_goes_to_the_next_wait(app):
     assert job.result() == ["tick", "queued", "sent", "tick"]
 
 
-def test_names_have_their_own_messages_and_ids_and_share_none_with_signals(app):
+def test_each_name_has_its_own_messages_and_ids_separate_from_signals(app):
     @app.task(keep_result=True)
     async def order() -> list[int]:
         job = current_job()

@@ -1,4 +1,4 @@
-"""A message starts its job, and no job ends with work open and says nothing."""
+"""A message to a key starts its job, and a job that ends with unfinished work gets a warning."""
 
 import asyncio
 import sqlite3
@@ -55,7 +55,7 @@ def test_a_message_during_the_last_step_goes_to_a_new_job(app, caplog):
 
 
 @pytest.mark.parametrize(("id_until", "repeats"), [({}, False), ({"id_until": "1d"}, True), ({"id_until": "forever"}, False)])
-def test_an_id_belongs_to_its_key_and_name_for_a_time(app, id_until, repeats):
+def test_a_message_id_is_deduplicated_per_key_and_name_for_a_limited_time(app, id_until, repeats):
     session = declare(app, [])
     session.post("event", 1, "a", args=("ada",), **id_until)
     drain_through(app, hours=25)
@@ -64,7 +64,7 @@ def test_an_id_belongs_to_its_key_and_name_for_a_time(app, id_until, repeats):
     assert session.post("other", 1, "a", args=("ada",)) is not None
 
 
-def test_a_named_task_and_a_coroutine_post_too(app):
+def test_a_named_task_and_apost_can_post_to_a_key(app):
     read, seen = [], []
     session, named = declare(app, read), app.named("session").using(key="ada")
     app.on_enqueue(lambda call: seen.append(call.task))

@@ -59,7 +59,7 @@ def test_the_first_signal_is_received_with_its_type(app, early):
         job.signal("approval")
 
 
-def test_a_timeout_that_was_caught_stays_one_in_every_run(timed):
+def test_a_caught_timeout_is_raised_again_in_every_run(timed):
     seen = []
 
     @timed.task(max_attempts=1)

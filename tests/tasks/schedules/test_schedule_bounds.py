@@ -121,7 +121,7 @@ def test_an_edit_keeps_the_bounds_that_it_does_not_name(jobs_db):
             return app.schedules()[0].cron.replace("T00:00:00+00:00", "")
 
     with Rota(f"sqlite:///{jobs_db}") as app:
-        app.store.declare([TaskRow("report", "default", 0, 1)])
+        app.store.declare([TaskRow("report", "default", priority=0, max_attempts=1)])
     bounds = ("--start", "2040-01-01T00:00Z", "--until", "2041-01-01T00:00Z")
     assert cron("add", "--cron", "@daily", *bounds) == "0 0 * * * from 2040-01-01 until 2041-01-01"
     assert cron("edit", "--cron", "@hourly") == "0 * * * * from 2040-01-01 until 2041-01-01"

@@ -1,4 +1,4 @@
-"""Schedules as they are declared, worked through by a clock, changed, removed and looked at."""
+"""Declared schedules: how they run as the clock moves, and how they are changed, removed and checked."""
 
 from __future__ import annotations
 
@@ -54,13 +54,13 @@ def test_each_scheduled_run_of_each_schedule_runs_at_its_time(clocked: Rota, clo
     assert ran == ["01 03:00 world", "02 03:00 world", "02 03:15 Nepal", "03 03:00 world"]
 
 
-def test_the_job_of_a_scheduled_run_is_what_an_enqueue_makes(clocked: Rota, clock: Clock) -> None:
+def test_the_job_of_a_scheduled_run_equals_an_enqueued_one(clocked: Rota, clock: Clock) -> None:
     bound = clocked.task(priority=7)(report).using(queue="slow", max_attempts=2, key="k", key_until="started")
     bound.schedule("@hourly", "north" * 500)
     drain_through(clocked, hours=1, queues=["other"])
-    [fired] = [job.row for job in clocked.jobs()]
-    clocked.delete(fired.id)
-    assert fired == replace(bound.enqueue("north" * 500).row, id=fired.id, context=fired.context)
+    [scheduled_run] = [job.row for job in clocked.jobs()]
+    clocked.delete(scheduled_run.id)
+    assert scheduled_run == replace(bound.enqueue("north" * 500).row, id=scheduled_run.id, context=scheduled_run.context)
 
 
 @pytest.mark.parametrize(("key", "jobs"), [(None, ["01:00", "02:00", "03:00"]), ("k", ["01:00"])])
@@ -94,7 +94,7 @@ def test_missed_scheduled_runs_are_counted_and_reported(clock: Clock, caplog: py
     assert "schedule default of report missed 3 of its runs since 2030-01-01 03:00:00+00:00" in caplog.messages
 
 
-def test_a_time_that_someone_chose_uses_up_no_scheduled_run(clock: Clock) -> None:
+def test_a_drain_with_an_explicit_now_consumes_no_scheduled_run(clock: Clock) -> None:
     with scheduled("memory://", clock, "@hourly") as app:
         app.drain()
         assert app.drain(now=START + timedelta(hours=1)) == []
@@ -154,18 +154,18 @@ def test_an_emptied_store_has_no_schedules(url: str, clock: Clock) -> None:
 
 
 def test_check_names_a_schedule_for_as_long_as_no_worker_runs_it(clocked: Rota, clock: Clock) -> None:
-    def told() -> list[str]:
+    def schedule_problems() -> list[str]:
         return [problem.text for problem in clocked.check() if problem.trouble == "schedule"]
 
     clocked.task(name="report")(report).schedule("@hourly")
     clocked.drain()
     clock.move(hours=1, seconds=59)
-    assert told() == []
+    assert schedule_problems() == []
     clock.move(seconds=1)
-    [text] = told()
+    [text] = schedule_problems()
     assert "default of report (due 60 s ago)" in text
     clocked.drain()
-    assert told() == []
+    assert schedule_problems() == []
 
 
 def test_a_new_schedule_is_a_problem_only_without_workers(url: str, clock: Clock) -> None:

@@ -1,4 +1,4 @@
-"""An agent of pydantic-ai, which makes its own asyncio tasks, calls tools that are steps beside tools that wait."""
+"""A pydantic-ai agent, which creates its own asyncio tasks, calls step tools and waiting tools concurrently."""
 
 import asyncio
 

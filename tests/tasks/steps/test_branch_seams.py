@@ -1,4 +1,4 @@
-"""Waits beside other branches, combined with the other features of a task."""
+"""Waits that are concurrent with other branches, combined with the other features of a task."""
 
 from __future__ import annotations
 

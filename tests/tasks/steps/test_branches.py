@@ -105,7 +105,7 @@ def test_a_thread_goes_on_beside_a_wait_and_wins_against_a_sleep(app, effects):
     assert (job.refresh().result(), effects) == (True, ["work"])
 
 
-def test_a_step_that_has_won_against_a_sleep_wins_after_that_is_over(app, effects, caplog):
+def test_a_step_that_won_a_race_against_a_sleep_still_wins_after_the_sleep_has_ended(app, effects, caplog):
     @app.task(keep_result=True, strict_steps=True)
     async def order() -> str:
         job = current_job()
@@ -132,7 +132,7 @@ def test_a_short_sleep_wins_against_a_running_step(store_url, effects):
 
 @pytest.mark.parametrize(("signal_after", "winner"), [(1, "approval"), (3, "short")])
 @pytest.mark.slow(unless="approval")
-def test_of_waits_that_one_run_finds_over_the_earliest_wins(app, clock, caplog, signal_after, winner):
+def test_the_earliest_wait_wins_if_a_run_finds_several_that_have_ended(app, clock, caplog, signal_after, winner):
     @app.task(keep_result=True)
     async def order() -> str:
         job = current_job()
@@ -149,7 +149,7 @@ def test_of_waits_that_one_run_finds_over_the_earliest_wins(app, clock, caplog, 
     assert [record for record in caplog.records if record.name == "asyncio"] == []
 
 
-def test_a_suspension_that_is_taken_for_the_end_of_a_sleep_begins_no_other(app, clock):
+def test_a_suspension_that_the_task_mistakes_for_the_end_of_a_sleep_starts_no_other_sleep(app, clock):
     @app.task
     async def order() -> None:
         await race(first=current_job().asleep("first", "1d"))

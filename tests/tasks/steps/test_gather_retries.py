@@ -25,7 +25,7 @@ def test_only_a_plain_retry_keeps_the_successful_jobs_of_a_gather(app: Rota, han
 @pytest.mark.parametrize(
     ("declared", "given", "priority"), [({}, None, -10), ({"priority": 0}, None, 0), ({"priority": 3}, None, 3), ({}, 0, 0)]
 )
-def test_a_gathered_job_inherits_a_priority_that_nothing_sets(
+def test_a_gathered_job_without_its_own_priority_inherits_its_parents(
     memory: Rota, declared: dict[str, Any], given: int | None, priority: int, by_name: bool
 ) -> None:
     child = memory.task(lambda: current_job().priority, name="child", keep_result=True, **declared)

@@ -87,7 +87,7 @@ def salted():
     del registry.REGISTERED[Secret], registry.REGISTERED[Comparable]
 
 
-def test_an_encoding_may_differ_each_time(memory, salted):
+def test_a_type_whose_encoding_differs_each_time_can_be_an_argument(memory, salted):
     @memory.task(keep_result=True)
     def reveal(one: Secret, other: Comparable) -> str:
         return one.text + other.text
@@ -100,7 +100,7 @@ def test_an_encoding_may_differ_each_time(memory, salted):
 
 
 @pytest.mark.parametrize("reordered", [False, True])
-def test_a_gather_compares_such_values_once_decoded(memory, salted, reordered):
+def test_a_gather_compares_decoded_values_if_their_encoding_differs_each_time(memory, salted, reordered):
     texts = ["a", "b"]
 
     @memory.task(keep_result=True)

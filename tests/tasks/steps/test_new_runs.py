@@ -103,7 +103,7 @@ def test_a_key_that_is_made_outside_steps_fails_the_job_before_a_second_charge(m
         (lambda job: job.step("mail", int), None),
     ],
 )
-def test_a_step_contains_nothing_that_would_repeat_it(memory, inner, refusal):
+def test_a_step_refuses_inner_calls_that_would_run_it_again(memory, inner, refusal):
     job = finish(memory.task(name="order")(lambda: current_job().step("pay", lambda: inner(current_job()))))
     assert refusal in job.reason if refusal else job.status == "succeeded"
 
@@ -187,7 +187,7 @@ def test_a_retry_delivers_the_signal_that_replaced_a_rejected_one(app):
 
 
 @pytest.mark.parametrize(("options", "status"), [({}, "failed"), ({"strict_steps": "off"}, "succeeded")])
-def test_a_test_shows_what_the_first_retry_would(options, status):
+def test_a_fresh_store_exposes_a_replay_mistake_without_waiting_for_a_retry(options, status):
     with fresh_store(Rota()) as app:
 
         @app.task(**options)

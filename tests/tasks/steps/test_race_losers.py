@@ -190,7 +190,7 @@ def test_a_manual_retry_drops_the_deadline_of_a_wait_that_was_called_again(app):
 
 
 @pytest.mark.parametrize("write", ["_record", "_take"])
-def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_does_no_harm_in_silence(app, monkeypatch, write):
+def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_loses_no_message_silently(app, monkeypatch, write):
     real, writing, cancelled = getattr(Waits, write), threading.Event(), threading.Event()
 
     def slowly(*args):
@@ -268,7 +268,7 @@ def test_a_retry_drops_a_message_that_won_a_race_and_does_not_fit(app):
 
 
 @pytest.mark.parametrize("then", ["awaits", "asks again", "sleeps", "returns"])
-def test_a_loser_that_is_not_cancelled_takes_no_message_in_silence(app, monkeypatch, then):
+def test_a_loser_that_is_not_cancelled_takes_no_message_silently(app, monkeypatch, then):
     monkeypatch.setattr(order, "_HOLD", 0.05 if then == "sleeps" else 30)
 
     @app.task(keep_result=True)

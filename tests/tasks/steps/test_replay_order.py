@@ -1,4 +1,4 @@
-"""A replay takes the path of the first run, or the job says that it did not."""
+"""A replay takes the path of the first run, or the job reports that it did not."""
 
 import asyncio
 import threading

@@ -96,7 +96,7 @@ def test_an_error_that_no_step_follows_is_retried(memory, shop):
     assert (run_to_end(memory, order.enqueue()).status, shop.log) == ("succeeded", ["ship"])
 
 
-def test_a_caught_gather_failure_stays_one_after_its_job_is_retried(memory, shop):
+def test_a_caught_gather_failure_is_replayed_although_the_child_was_retried(memory, shop):
     ship = memory.task(name="ship", max_attempts=1)(lambda: shop.ship())
 
     @memory.task(keep_result=True)
@@ -182,7 +182,7 @@ def test_a_step_that_the_task_timed_out_stays_timed_out(memory, shop, in_handler
     assert (shop.log[-1], shop.calls) == ("refund", 1)
 
 
-class Shy(Exception):
+class UnsavableError(Exception):
     def __init__(self):
         self.secret = object()
 
@@ -193,20 +193,20 @@ class Shy(Exception):
 @pytest.mark.parametrize("use", [lambda e: e.secret == 1, lambda e: bool(e.secret), lambda e: getattr(e.secret, "code", None)])
 def test_a_replay_that_uses_what_could_not_be_saved_fails_the_job(memory, use):
     def decline():
-        raise Shy
+        raise UnsavableError
 
     @memory.task
     def order() -> None:
         try:
             current_job().step("charge", decline)
-        except Shy as error:
+        except UnsavableError as error:
             with suppress(Exception):
                 use(error)
             current_job().sleep("wait", 60)
 
     job = run_to_end(memory, order.enqueue())
     assert (job.status, job.attempt) == ("failed", 1)
-    assert "Shy.secret" in job.reason
+    assert "UnsavableError.secret" in job.reason
 
 
 def test_concurrent_steps_are_replayed_in_their_first_order(memory):
@@ -591,7 +591,7 @@ def test_the_order_of_a_set_does_not_change_a_call(memory):
     assert run_to_end(memory, collect.enqueue()).result() == [2, 1]
 
 
-def test_calls_without_results_may_drop_out(memory):
+def test_a_replayed_gather_without_results_may_have_fewer_calls(memory):
     todo = [1, 2]
 
     @memory.task

@@ -93,7 +93,7 @@ def test_the_secrets_in_the_results_of_all_items_are_hidden():
         assert [lines(job) for job in jobs] == [["[redacted] [redacted] [redacted]"]] * 3
 
 
-def test_a_long_log_is_stored_once_and_its_end_with_each_failed_item():
+def test_a_long_log_is_stored_once_and_each_failed_item_keeps_its_last_lines():
     with Rota("memory://", job_logs="failed") as app:
 
         @app.batch(size=200, wait=HOUR, max_attempts=1)

@@ -1,4 +1,4 @@
-"""Batches: when a call starts, which items share it, and what becomes of each."""
+"""Batches: when a call starts, which items share it, and the outcome of each item."""
 
 from __future__ import annotations
 
@@ -113,7 +113,7 @@ def test_a_full_batch_starts_oldest_first_however_its_items_arrive(app):
 
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.slow(unless="sqlite")
-def test_one_bad_item_fails_alone_in_the_end(clocked, clock):
+def test_a_failing_batch_is_split_until_only_the_bad_item_fails(clocked, clock):
     sizes = []
 
     @clocked.batch(size=16, wait=HOUR, retry=5, max_attempts=4)
@@ -272,7 +272,7 @@ def test_items_share_a_call_only_with_the_same_metadata(memory):
     assert calls == [("a", [0, 2]), ("b", [1, 3])]
 
 
-def test_items_are_grouped_by_the_code_that_runs_them(jobs_db, clock):
+def test_items_are_grouped_by_the_declaration_of_the_app_that_runs_them(jobs_db, clock):
     store_url = f"sqlite:///{jobs_db}"
     calls = []
     with Rota(store_url, clock=clock) as old, Rota(store_url, clock=clock) as new:
@@ -283,7 +283,7 @@ def test_items_are_grouped_by_the_code_that_runs_them(jobs_db, clock):
         assert (sorted(calls), states(jobs)) == ([[1, 3], [2]], ["succeeded"] * 3)
 
 
-def test_an_item_that_cannot_run_leaves_the_others_alone(jobs_db, clock):
+def test_an_invalid_cancelled_or_expired_item_does_not_affect_the_other_items(jobs_db, clock):
     store_url = f"sqlite:///{jobs_db}"
     calls = []
     with Rota(store_url, clock=clock) as old, Rota(store_url, clock=clock) as new:
@@ -383,7 +383,7 @@ def test_a_call_with_a_cost_keeps_claiming_until_it_is_full(clocked):
     assert calls == [list(range(40)), list(range(40, 45))]
 
 
-def test_a_call_has_no_more_bytes_than_a_claim(clocked, monkeypatch):
+def test_the_payload_of_a_call_is_bounded_by_the_byte_limit_of_a_claim(clocked, monkeypatch):
     monkeypatch.setattr("rota.execution.batches.collector.MAX_CLAIM_BYTES", 10_000)
     sizes = []
     many(clocked.batch(size=9, wait=0, name="index")(lambda items: sizes.append(len(items))), ["x" * 2_600] * 9)

@@ -1,4 +1,4 @@
-"""Apps on a real store, and programs with a worker beside them."""
+"""Fixtures: apps on a real store, and programs with an embedded worker."""
 
 from __future__ import annotations
 

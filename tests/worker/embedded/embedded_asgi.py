@@ -1,4 +1,4 @@
-"""Web applications for ASGI servers: one of Starlette's, and a plain one that knows no lifespan."""
+"""Web applications for ASGI servers: a Starlette app, and a plain one without lifespan support."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Forks with a worker beside it. The child starts one of its own when it is told to, and says who is at work."""
+"""Forks with an embedded worker. The child starts its own worker on request, and each process prints whether it has one."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The app of the programs here."""
+"""The app that the programs in this folder share."""
 
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ def deliver(to: str) -> None:
 
 @app.task(name="linger", queue="mail")
 def linger(seconds: float) -> None:
-    print("a body has begun", flush=True)
+    print("a job has begun", flush=True)
     end, pause, asked = time.monotonic() + seconds, threading.Event(), False
     while time.monotonic() < end:
         if not asked and current_job().should_stop:
             asked = True
-            print("a body was asked to stop", flush=True)
+            print("a job was asked to stop", flush=True)
         pause.wait(0.02)
 
 

@@ -1,4 +1,4 @@
-"""Programs with a worker beside them, in processes of their own."""
+"""Runs programs with an embedded worker in separate processes."""
 
 from __future__ import annotations
 
@@ -17,30 +17,30 @@ HERE = Path(__file__).parent
 
 
 class Program:
-    """A process that is at work. What it writes to either stream is in `said`."""
+    """A process that is at work. What it writes to either stream is in `output`."""
 
-    def __init__(self, command: list[str], url: str, said: Path) -> None:
-        self._said = said
+    def __init__(self, command: list[str], url: str, output_path: Path) -> None:
+        self._output_path = output_path
         # Buffered, so that a `print` with `flush` is one write, which another thread's log line cannot split.
         environment = os.environ | {"BESIDE_URL": url, "PYTHONPATH": str(HERE), "PYTHONUNBUFFERED": ""}
-        with said.open("wb") as output:
-            self.process = warm.Popen(command, env=environment, cwd=said.parent, stdout=output, stderr=output)
+        with output_path.open("wb") as output:
+            self.process = warm.Popen(command, env=environment, cwd=output_path.parent, stdout=output, stderr=output)
 
     @property
-    def said(self) -> str:
-        return self._said.read_text()
+    def output(self) -> str:
+        return self._output_path.read_text()
 
     def lines(self) -> list[str]:
         """What Rota wrote by itself."""
-        return [line for line in self.said.splitlines() if line.startswith("rota: ")]
+        return [line for line in self.output.splitlines() if line.startswith("rota: ")]
 
-    def has_said(self, text: str) -> None:
-        eventually(lambda: text in self.said or not self._runs())
-        assert text in self.said
+    def wait_for_output(self, text: str) -> None:
+        eventually(lambda: text in self.output or not self._runs())
+        assert text in self.output
 
     def get(self, path: str) -> str:
         """What its web server answers."""
-        port = eventually(lambda: re.search(r"(?:127\.0\.0\.1:|port=)(\d+)", self.said))[1]
+        port = eventually(lambda: re.search(r"(?:127\.0\.0\.1:|port=)(\d+)", self.output))[1]
 
         def answer() -> str:
             with urlopen(f"http://127.0.0.1:{port}{path}", timeout=PATIENCE) as page:
@@ -68,7 +68,7 @@ class Programs:
         self._started: list[Program] = []
 
     def python(self, *arguments: str) -> Program:
-        started = Program([sys.executable, *arguments], self.url, self._folder / f"said-{len(self._started)}.txt")
+        started = Program([sys.executable, *arguments], self.url, self._folder / f"output-{len(self._started)}.txt")
         self._started.append(started)
         return started
 
@@ -80,4 +80,4 @@ class Programs:
             if program.process.poll() is None:
                 program.process.kill()
             program.process.wait(PATIENCE)
-            print(f"-- {program.process.args}\n{program.said}")  # shown where a test fails
+            print(f"-- {program.process.args}\n{program.output}")  # shown where a test fails

@@ -1,4 +1,4 @@
-"""An app's life in ASGI servers: nested in one that exists, alone, with a worker and without."""
+"""An app's lifespan in ASGI servers: nested in an existing one or alone, with and without a worker."""
 
 from __future__ import annotations
 
@@ -21,18 +21,18 @@ async def soon(check: Callable[[], object]) -> None:
 
 
 def test_the_worker_runs_inside_the_existing_lifespan(app: Rota) -> None:
-    told: list[str] = []
+    events: list[str] = []
 
     @app.task
     def last() -> None:
-        told.append("ran")
+        events.append("ran")
 
     @asynccontextmanager
     async def inner(web: object) -> AsyncIterator[dict[str, object]]:
-        told.append("inner begins")
+        events.append("inner begins")
         yield {"web": web}
         assert app.workers() == []
-        told.append("inner ends")
+        events.append("inner ends")
 
     async def live() -> None:
         async with app.lifespan(inner, worker=True, queues=["default"])("the web application") as state:
@@ -42,7 +42,7 @@ def test_the_worker_runs_inside_the_existing_lifespan(app: Rota) -> None:
             assert [row.queues for row in app.workers()] == [["default"]]
 
     asyncio.run(live())
-    assert told == ["inner begins", "ran", "inner ends"]
+    assert events == ["inner begins", "ran", "inner ends"]
 
 
 @pytest.mark.slow
@@ -74,11 +74,11 @@ def test_without_a_worker_the_store_is_opened_and_closed(app: Rota) -> None:
     assert not app._lazy_store.is_open
 
 
-def test_a_store_that_is_unavailable_keeps_no_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:
-    away = Rota("postgresql://nobody@/none?host=/nowhere")
+def test_an_unavailable_store_does_not_keep_the_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:
+    unavailable = Rota("postgresql://nobody@/none?host=/nowhere")
 
     async def live(worker: bool) -> None:
-        async with away.lifespan(worker=worker)(None):
+        async with unavailable.lifespan(worker=worker)(None):
             await soon(lambda: "the store is unavailable" in caplog.text)
         caplog.clear()
 
@@ -86,7 +86,7 @@ def test_a_store_that_is_unavailable_keeps_no_server_from_starting(caplog: pytes
     asyncio.run(live(False))
 
 
-def test_a_mistake_keeps_the_server_from_starting(app: Rota) -> None:
+def test_a_config_error_keeps_the_server_from_starting(app: Rota) -> None:
     async def live() -> None:
         async with Rota("nothing://").lifespan()(None):
             pass
@@ -118,66 +118,66 @@ class Server:
 
     def __init__(self, application: Any) -> None:
         self._application = application
-        self._told: asyncio.Queue[dict[str, Any]] = asyncio.Queue()
-        self.said: list[str] = []
+        self._incoming: asyncio.Queue[dict[str, Any]] = asyncio.Queue()
+        self.sent: list[str] = []
 
     async def live(self, meanwhile: Callable[[], object]) -> None:
-        task = asyncio.create_task(self._application({"type": "lifespan", "state": {}}, self._told.get, self._hear))
-        await self._told.put({"type": "lifespan.startup"})
-        await soon(lambda: self.said or task.done())
+        task = asyncio.create_task(self._application({"type": "lifespan", "state": {}}, self._incoming.get, self._send))
+        await self._incoming.put({"type": "lifespan.startup"})
+        await soon(lambda: self.sent or task.done())
         await asyncio.to_thread(meanwhile)
-        await self._told.put({"type": "lifespan.shutdown"})
+        await self._incoming.put({"type": "lifespan.shutdown"})
         await task
 
-    async def _hear(self, message: dict[str, Any]) -> None:
-        self.said.append(": ".join(filter(None, [message["type"], message.get("message")])))
+    async def _send(self, message: dict[str, Any]) -> None:
+        self.sent.append(": ".join(filter(None, [message["type"], message.get("message")])))
 
 
-def with_life(begun: str = "complete", ended: str = "complete") -> tuple[Any, list[str]]:
-    """A plain application with a life of its own, and what it was told of that."""
-    told: list[str] = []
+def with_lifespan(begun: str = "complete", ended: str = "complete") -> tuple[Any, list[str]]:
+    """A plain application with its own lifespan, and the lifespan events that it received."""
+    events: list[str] = []
 
     async def application(scope: Any, receive: Any, send: Any) -> None:
         assert scope["type"] == "lifespan"
         for answer in (begun, ended):
-            told.append((await receive())["type"])
-            await send({"type": f"{told[-1]}.{answer}", "message": "no room" if answer == "failed" else ""})
+            events.append((await receive())["type"])
+            await send({"type": f"{events[-1]}.{answer}", "message": "no room" if answer == "failed" else ""})
 
-    return application, told
+    return application, events
 
 
 def test_a_plain_asgi_app_keeps_its_own_lifespan(app: Rota) -> None:
-    application, told = with_life()
+    application, events = with_lifespan()
     server = Server(app.lifespan(worker=True).asgi(application))
     asyncio.run(server.live(lambda: eventually(app.workers)))
-    assert told == ["lifespan.startup", "lifespan.shutdown"]
-    assert server.said == ["lifespan.startup.complete", "lifespan.shutdown.complete"]
+    assert events == ["lifespan.startup", "lifespan.shutdown"]
+    assert server.sent == ["lifespan.startup.complete", "lifespan.shutdown.complete"]
     assert app.workers() == []
 
 
 @pytest.mark.parametrize(
-    ("answers", "said"),
+    ("replies", "expected"),
     [
         (("failed", "complete"), ["lifespan.startup.failed: RuntimeError: no room"]),
         (("complete", "failed"), ["lifespan.startup.complete", "lifespan.shutdown.failed: RuntimeError: no room"]),
     ],
 )
-def test_a_failure_of_a_plain_application_is_reported(app: Rota, answers: tuple[str, str], said: list[str]) -> None:
-    application, _ = with_life(*answers)
+def test_a_failure_of_a_plain_application_is_reported(app: Rota, replies: tuple[str, str], expected: list[str]) -> None:
+    application, _ = with_lifespan(*replies)
     server = Server(app.lifespan(worker=True).asgi(application))
     with pytest.raises(RuntimeError, match="no room"):
         asyncio.run(server.live(lambda: None))
-    assert server.said == said
+    assert server.sent == expected
     assert app.workers() == []
 
 
 def test_a_plain_asgi_app_shuts_down_its_lifespan_if_the_worker_cannot_start() -> None:
-    application, told = with_life()
+    application, events = with_lifespan()
     server = Server(Rota("nothing://").lifespan(worker=True).asgi(application))
     with pytest.raises(ConfigError, match="no store is known"):
         asyncio.run(server.live(lambda: None))
-    assert told == ["lifespan.startup", "lifespan.shutdown"]
-    assert [said.split(":")[0] for said in server.said] == ["lifespan.startup.failed"]
+    assert events == ["lifespan.startup", "lifespan.shutdown"]
+    assert [message.split(":")[0] for message in server.sent] == ["lifespan.startup.failed"]
 
 
 def test_leaving_a_test_client_does_not_wait_for_the_blocked_loop_of_the_test(app: Rota, caplog) -> None:

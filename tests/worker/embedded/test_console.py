@@ -1,4 +1,4 @@
-"""What a worker beside a program writes depends on what the program has said of its log, at any time."""
+"""The console output of an embedded worker follows the program's logging configuration, even if that changes later."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def program() -> Iterator[io.StringIO]:
 
 
 def ran(task: str = "deliver") -> None:
-    events.log_event([Event(EventKind.SUCCEEDED, "id", task, "mail", 1, 5)])
+    events.log_event([Event(EventKind.SUCCEEDED, "id", task, "mail", attempt=1, max_attempts=5)])
 
 
 def test_outcomes_and_warnings_are_written_and_nothing_else() -> None:
@@ -40,7 +40,9 @@ def test_outcomes_and_warnings_are_written_and_nothing_else() -> None:
         ran()
         log.info("a worker says hello")
         log.warning("the store is unavailable")
-        events.log_event([Event(EventKind.FAILED, "id", "deliver", "mail", 5, 5, reason="it\nbroke \x1b[31m")])
+        events.log_event(
+            [Event(EventKind.FAILED, "id", "deliver", "mail", attempt=5, max_attempts=5, reason="it\nbroke \x1b[31m")]
+        )
         reporter.uninstall()
         ran("later")
         assert stream.getvalue().splitlines() == [
@@ -90,7 +92,7 @@ def test_a_level_that_the_program_has_set_stays() -> None:
             log.setLevel(logging.NOTSET)
 
 
-def test_a_stream_that_is_gone_harms_nobody() -> None:
+def test_a_closed_or_missing_stderr_causes_no_error() -> None:
     with program() as stream:
         reporter = ConsoleReporter()
         reporter.install()
@@ -101,7 +103,7 @@ def test_a_stream_that_is_gone_harms_nobody() -> None:
         reporter.uninstall()
 
 
-def test_many_outcomes_are_summed_up_except_new_errors(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_frequent_outcomes_are_summarized_except_for_new_errors(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 0.0
     monkeypatch.setattr("rota.worker.embedded.console.monotonic", lambda: now)
     with program() as stream:
@@ -111,7 +113,7 @@ def test_many_outcomes_are_summed_up_except_new_errors(monkeypatch: pytest.Monke
             ran()
             now += 1 / 100
         for error in ("KeyError", "KeyError", "OSError", "KeyError"):
-            event = Event(EventKind.AGAIN, "id", "deliver", "mail", 1, 5, reason=error)
+            event = Event(EventKind.AGAIN, "id", "deliver", "mail", attempt=1, max_attempts=5, reason=error)
             log.warning("%s", event, extra={"rota": event, "error_type": error})
         now += 60
         ran("later")

@@ -1,4 +1,4 @@
-"""A worker beside something else in its process: it begins and ends with that, and takes nothing down with it."""
+"""An embedded worker starts and stops with its host program, and its crashes do not affect that program."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ async def soon(check: Callable[[], bool]) -> None:
     await asyncio.to_thread(eventually, check)
 
 
-def test_it_makes_the_tables_and_works_its_queues_alone(app: Rota) -> None:
+def test_an_embedded_worker_creates_the_tables_and_serves_only_its_queues(app: Rota) -> None:
     @app.task(name="deliver", queue="mail")
     def deliver() -> None: ...
 
@@ -44,7 +44,7 @@ def test_it_makes_the_tables_and_works_its_queues_alone(app: Rota) -> None:
         assert other.refresh().status is State.QUEUED
 
 
-def test_it_leaves_no_thread_and_no_worker_behind(app: Rota) -> None:
+def test_a_stopped_embedded_worker_leaves_no_thread_and_no_worker_row(app: Rota) -> None:
     @app.task
     def plain() -> None: ...
 
@@ -61,7 +61,7 @@ def test_it_leaves_no_thread_and_no_worker_behind(app: Rota) -> None:
     assert not worker.alive
 
 
-def test_it_may_begin_again_after_its_end(app: Rota) -> None:
+def test_an_embedded_worker_can_be_started_again_after_a_stop(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
@@ -73,7 +73,7 @@ def test_it_may_begin_again_after_its_end(app: Rota) -> None:
         worker.stop()
 
 
-def test_it_begins_once(app: Rota) -> None:
+def test_starting_a_running_embedded_worker_is_refused(app: Rota) -> None:
     with app.beside() as worker, pytest.raises(ConfigError, match="already running"):
         worker.start()
 
@@ -86,7 +86,7 @@ def test_an_embedded_worker_refuses_invalid_settings_as_it_starts(app: Rota) -> 
     eventually(lambda: threads() == set())
 
 
-def test_a_task_function_that_takes_longer_than_the_grace_is_released_without_an_attempt(app: Rota) -> None:
+def test_a_job_that_outlasts_the_shutdown_timeout_is_released_without_using_an_attempt(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 
     @app.task
@@ -121,18 +121,18 @@ def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, caplog:
     assert (job.refresh().status, app.workers()) == (State.QUEUED, [])
 
 
-def test_beginning_waits_for_no_store_and_neither_does_the_end(caplog: pytest.LogCaptureFixture) -> None:
-    away = Rota("postgresql://nobody@/none?host=/nowhere")
+def test_neither_start_nor_stop_waits_for_an_unavailable_store(caplog: pytest.LogCaptureFixture) -> None:
+    unavailable = Rota("postgresql://nobody@/none?host=/nowhere")
 
-    @away.task(concurrency=1)
+    @unavailable.task(concurrency=1)
     def limited() -> None: ...
 
-    with away, away.beside():
+    with unavailable, unavailable.beside():
         eventually(lambda: "the store is unavailable" in caplog.text)
     eventually(lambda: threads() == set())
 
 
-def test_several_in_one_process_share_the_work(app: Rota) -> None:
+def test_several_workers_in_one_process_serve_their_own_queues(app: Rota) -> None:
     @app.task
     def quick() -> None: ...
 
@@ -152,18 +152,18 @@ def test_an_eager_app_needs_no_worker() -> None:
 def test_a_multiprocessing_child_is_not_warned_that_it_has_no_worker(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
     with app.beside():
         fork = multiprocessing.get_context("fork")
-        heard, said = fork.Pipe(duplex=False)
-        child = fork.Process(target=_tell_how_many_lines, args=(caplog, said))
+        receiver, sender = fork.Pipe(duplex=False)
+        child = fork.Process(target=_send_warning_count, args=(caplog, sender))
         child.start()
-        assert heard.recv() == 0
+        assert receiver.recv() == 0
         child.join(PATIENCE)
 
 
-def _tell_how_many_lines(caplog: pytest.LogCaptureFixture, said: multiprocessing.connection.Connection) -> None:
-    said.send(sum("has none" in record.getMessage() for record in caplog.records))
+def _send_warning_count(caplog: pytest.LogCaptureFixture, sender: multiprocessing.connection.Connection) -> None:
+    sender.send(sum("has none" in record.getMessage() for record in caplog.records))
 
 
-def test_the_loop_goes_on_while_it_ends(app: Rota) -> None:
+def test_the_event_loop_keeps_running_during_the_shutdown(app: Rota) -> None:
     begun, asked, go = threading.Event(), threading.Event(), threading.Event()
 
     @app.task
@@ -232,7 +232,7 @@ def test_a_cancelled_anyio_scope_does_not_wait_for_a_resource_to_open(app: Rota,
     asyncio.run(serve())
 
 
-def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:
+def test_cancelling_astop_releases_the_jobs_at_once(app: Rota) -> None:
     begun, go = threading.Event(), threading.Event()
 
     @app.task
@@ -257,7 +257,7 @@ def test_cancelling_its_shutdown_releases_the_jobs_at_once(app: Rota) -> None:
     go.set()
 
 
-class Full(logging.Handler):
+class FailingHandler(logging.Handler):
     """A handler of the program's that fails for so many of the lines in which a worker says hello."""
 
     def __init__(self, times: int) -> None:
@@ -271,9 +271,9 @@ class Full(logging.Handler):
 
 
 @pytest.fixture
-def full(monkeypatch: pytest.MonkeyPatch) -> Iterator[Full]:
+def failing_handler(monkeypatch: pytest.MonkeyPatch) -> Iterator[FailingHandler]:
     monkeypatch.setattr(restarter, "_MIN_DELAY", 0.2)
-    log, handler = logging.getLogger("rota"), Full(times=2)
+    log, handler = logging.getLogger("rota"), FailingHandler(times=2)
     log.addHandler(handler)
     former = log.level
     log.setLevel(logging.INFO)
@@ -282,14 +282,16 @@ def full(monkeypatch: pytest.MonkeyPatch) -> Iterator[Full]:
     log.removeHandler(handler)
 
 
-def test_one_that_falls_is_started_again_and_check_reports_it(app: Rota, full: Full, caplog: pytest.LogCaptureFixture) -> None:
+def test_a_crashed_embedded_worker_is_restarted_and_check_reports_it(
+    app: Rota, failing_handler: FailingHandler, caplog: pytest.LogCaptureFixture
+) -> None:
     @app.task
     def quick() -> None: ...
 
-    full.times = 1000
+    failing_handler.times = 1000
     with app.beside(name="web-1"):
         eventually(lambda: any("it is down" in problem.text for problem in app.check()))
-        full.times = 0
+        failing_handler.times = 0
         job = quick.enqueue()
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         (problem,) = app.check()
@@ -301,21 +303,21 @@ def test_one_that_falls_is_started_again_and_check_reports_it(app: Rota, full: F
     assert app.workers() == []
 
 
-def test_a_log_that_takes_no_line_at_all_has_it_fall_and_keeps_nobody_from_stopping(
-    app: Rota, full: Full, monkeypatch: pytest.MonkeyPatch
+def test_a_log_handler_that_always_raises_crashes_the_worker_but_does_not_block_its_stop(
+    app: Rota, failing_handler: FailingHandler, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     @app.task
     def quick() -> None: ...
 
-    full.times = 0
+    failing_handler.times = 0
     with app.beside():
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         with monkeypatch.context() as broken:
-            broken.setattr(full, "emit", _refuse)
+            broken.setattr(failing_handler, "emit", _refuse)
             quick.enqueue()
             eventually(lambda: any("it is down" in problem.text for problem in app.check()))
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        monkeypatch.setattr(full, "emit", _refuse)
+        monkeypatch.setattr(failing_handler, "emit", _refuse)
     assert app.workers() == []
     eventually(lambda: threads() == set())
 
@@ -324,10 +326,10 @@ def _refuse(record: logging.LogRecord) -> None:
     raise OSError("the log is full")
 
 
-def test_the_waits_between_falls_grow(app: Rota, full: Full, caplog: pytest.LogCaptureFixture) -> None:
-    full.times = 4
+def test_restarts_after_crashes_back_off(app: Rota, failing_handler: FailingHandler, caplog: pytest.LogCaptureFixture) -> None:
+    failing_handler.times = 4
     with app.beside():
-        eventually(lambda: full.times == 0)
+        eventually(lambda: failing_handler.times == 0)
     waits = [
         float(record.args[1]) for record in caplog.records if "worker crashed" in record.msg and isinstance(record.args, tuple)
     ]
@@ -335,7 +337,9 @@ def test_the_waits_between_falls_grow(app: Rota, full: Full, caplog: pytest.LogC
     assert waits[-1] > 2 * waits[0]
 
 
-def test_it_ends_at_once_while_it_is_down(app: Rota, full: Full, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_stop_does_not_wait_for_the_restart_delay_of_a_crashed_worker(
+    app: Rota, failing_handler: FailingHandler, monkeypatch: pytest.MonkeyPatch
+) -> None:
     monkeypatch.setattr(restarter, "_MIN_DELAY", 3600.0)
     with app.beside() as worker:
         eventually(lambda: bool(app.workers()) and not worker.alive)
@@ -344,7 +348,7 @@ def test_it_ends_at_once_while_it_is_down(app: Rota, full: Full, monkeypatch: py
 
 
 @pytest.mark.slow
-def test_its_end_is_bounded_although_the_store_has_gone_silent(caplog: pytest.LogCaptureFixture) -> None:
+def test_a_stop_returns_in_bounded_time_although_the_store_is_hung(caplog: pytest.LogCaptureFixture) -> None:
     begun, go, ended = threading.Event(), threading.Event(), threading.Event()
     with closing(PostgresServer()) as server, Rota(_started(server)) as app:
 

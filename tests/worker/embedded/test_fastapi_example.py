@@ -42,7 +42,7 @@ def webhook() -> Iterator[tuple[str, list[Any]]]:
 
 
 @pytest.mark.full
-def test_its_own_test_passes_and_leaves_nothing(request: pytest.FixtureRequest, tmp_path: Path) -> None:
+def test_the_examples_own_test_passes_and_leaves_no_jobs(request: pytest.FixtureRequest, tmp_path: Path) -> None:
     with fresh_database("postgres", request, tmp_path) as url:
         command = [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", "examples/fastapi"]
         options = {"cwd": Path(__file__).parents[3], "capture_output": True, "text": True, "timeout": PATIENCE}

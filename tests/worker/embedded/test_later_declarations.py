@@ -34,7 +34,7 @@ def cell(app: Rota, code: str) -> Any:
 
 
 @pytest.mark.all_stores
-def test_a_later_rate_limit_holds(app: Rota) -> None:
+def test_a_rate_limit_that_is_declared_later_is_enforced(app: Rota) -> None:
     process = cell(app, TASK.format(""))
     with app.beside() as worker:
         assert list(process.map([1])) == [1]
@@ -54,7 +54,7 @@ def test_later_tasks_and_resources_are_known_and_a_broken_task_stops_nothing(app
     assert app.store.workers() == []
 
 
-def test_running_jobs_go_on_and_keep_their_slots(app: Rota) -> None:
+def test_running_jobs_keep_their_slots_when_a_task_is_declared(app: Rota) -> None:
     started, ends = [], [threading.Event() for _ in range(4)]
 
     @app.task(keep_result=True)

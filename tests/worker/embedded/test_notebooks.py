@@ -48,7 +48,7 @@ def kernel() -> Iterator[tuple[Run, Callable[[], None]]]:
         manager.shutdown_kernel(now=True)
 
 
-def test_cells_that_run_again(run: Run, store_url: str) -> None:
+def test_jobs_run_the_new_code_after_their_cells_are_run_again(run: Run, store_url: str) -> None:
     if store_url.startswith("memory:"):
         pytest.skip("two apps never share a memory store")
     app = APP.format(store_url)
@@ -65,7 +65,7 @@ def test_cells_that_run_again(run: Run, store_url: str) -> None:
 
 
 @pytest.mark.full
-def test_a_kernel_without_a_path_keeps_its_jobs_to_itself_and_over_a_restart(run: Run, shared_url: str) -> None:
+def test_a_kernel_without_a_path_runs_only_its_own_jobs_even_after_a_restart(run: Run, shared_url: str) -> None:
     app = APP.format(shared_url)
     run(app + TASK.format(2) + START)
     with kernel() as (other, restart):

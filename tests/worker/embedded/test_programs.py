@@ -1,4 +1,4 @@
-"""A worker beside real programs and servers, each in a process of its own."""
+"""Embedded workers in real programs and servers, each in its own process."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ HERE = Path(__file__).parent
 UVICORN = ("-m", "uvicorn", "--port", "0", "--app-dir", str(HERE))
 
 
-def handed_back(app: Rota, id: str) -> bool:
+def was_released(app: Rota, id: str) -> bool:
     job = app.get(id)
     return (job.status, job.attempt) == (State.QUEUED, 0)
 
@@ -45,9 +45,9 @@ def test_outcomes_are_reported_once(programs: Programs, words: tuple[str, ...], 
         app.named("deliver").using(queue="mail").enqueue("nobody")
         program = programs.script("embedded_script.py", *words)
         assert program.ended() == 0
-    assert "threads left: []" in program.said
+    assert "threads left: []" in program.output
     assert sorted(program.lines()) == sorted(by_rota)
-    assert sorted(line for line in program.said.splitlines() if line.startswith(("logged: ran", "logged: failed"))) == sorted(
+    assert sorted(line for line in program.output.splitlines() if line.startswith(("logged: ran", "logged: failed"))) == sorted(
         logged
     )
 
@@ -63,10 +63,10 @@ def test_a_terminated_script_releases_its_running_jobs(
     with Rota(programs.url) as app:
         id = app.named("linger").using(queue="mail").enqueue(60).id
         program = programs.script("embedded_script.py", word)
-        program.has_said("a body has begun")
+        program.wait_for_output("a job has begun")
         program.send(number)
         assert program.ended() == status
-        assert handed_back(app, id)
+        assert was_released(app, id)
         assert app.workers() == []
 
 
@@ -76,7 +76,7 @@ def test_sigterm_gives_an_async_job_on_the_programs_loop_its_shutdown_timeout(pr
     with Rota(programs.url) as app:
         job = app.named("charge").using(queue="mail").enqueue()
         program = programs.script("embedded_script.py", "async", "patient")
-        program.has_said("a charge has begun")
+        program.wait_for_output("a charge has begun")
         program.send(signal.SIGTERM)
         assert program.ended() == 143
         assert job.refresh().status is State.SUCCEEDED
@@ -85,27 +85,27 @@ def test_sigterm_gives_an_async_job_on_the_programs_loop_its_shutdown_timeout(pr
 @on_sqlite
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 @pytest.mark.slow
-def test_a_second_signal_releases_at_once(programs: Programs, number: signal.Signals) -> None:
+def test_a_second_signal_releases_the_jobs_at_once(programs: Programs, number: signal.Signals) -> None:
     with Rota(programs.url) as app:
         id = app.named("linger").using(queue="mail").enqueue(600).id
         program = programs.script("embedded_script.py", "patient")
-        program.has_said("a body has begun")
+        program.wait_for_output("a job has begun")
         program.send(number)
-        program.has_said("a body was asked to stop")
+        program.wait_for_output("a job was asked to stop")
         assert program.process.poll() is None
         program.send(signal.SIGINT)
         assert program.ended() == -signal.SIGINT
-        assert handed_back(app, id)
+        assert was_released(app, id)
 
 
 @pytest.mark.all_stores
 @pytest.mark.slow
-def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> None:
+def test_a_fork_has_no_worker_and_logs_how_to_start_one(programs: Programs) -> None:
     program = programs.script("embedded_fork.py", "start")
     assert program.ended() == 0
-    assert "in the child: False" in program.said
-    assert "started in the child" in program.said
-    assert "in the parent: True succeeded" in program.said
+    assert "in the child: False" in program.output
+    assert "started in the child" in program.output
+    assert "in the parent: True succeeded" in program.output
     (line,) = [line for line in program.lines() if "fork" in line]
     assert f"stays in process {program.process.pid}" in line
     assert "call start() here too" in line
@@ -116,24 +116,24 @@ def test_a_fork_has_no_worker_and_reports_how_to_get_one(programs: Programs) -> 
 )
 @pytest.mark.slow
 @pytest.mark.full(unless="postgres")
-def test_a_server_for_asgi_ends_with_its_worker(programs: Programs, number: signal.Signals) -> None:
+def test_an_asgi_server_shuts_down_its_worker_and_releases_the_jobs(programs: Programs, number: signal.Signals) -> None:
     with Rota(programs.url) as app:
         server = programs.python(*UVICORN, "embedded_asgi:web")
         assert server.get("/") == "welcome"
         assert app.get(server.get("/send")).wait(PATIENCE).status is State.SUCCEEDED
-        server.has_said("rota: ran deliver")
+        server.wait_for_output("rota: ran deliver")
         id = server.get("/dawdle")
-        server.has_said("a body has begun")
+        server.wait_for_output("a job has begun")
         server.send(number)
         server.ended()
-        assert "Application shutdown complete" in server.said
-        assert handed_back(app, id)
+        assert "Application shutdown complete" in server.output
+        assert was_released(app, id)
         assert app.workers() == []
 
 
 @on_sqlite
 @pytest.mark.slow
-def test_a_plain_application_that_knows_no_lifespan_has_a_worker_too(programs: Programs) -> None:
+def test_a_plain_asgi_app_without_lifespan_support_runs_a_worker(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.python(*UVICORN, "embedded_asgi:plain")
         assert app.get(server.get("/")).wait(PATIENCE).status is State.SUCCEEDED
@@ -144,36 +144,36 @@ def test_a_plain_application_that_knows_no_lifespan_has_a_worker_too(programs: P
 
 @pytest.mark.all_stores
 @pytest.mark.slow
-def test_a_server_for_wsgi_that_forks_has_a_worker_in_each_process(programs: Programs) -> None:
+def test_a_forking_wsgi_server_has_a_worker_in_each_process(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.python("-m", "gunicorn", "-c", str(HERE / "embedded_gunicorn.py"))
         eventually(lambda: len(app.workers()) == 2)
         assert server.process.pid not in [row.pid for row in app.workers()]
         assert app.get(server.get("/")).wait(PATIENCE).status is State.SUCCEEDED
-        server.has_said("rota: ran deliver")
+        server.wait_for_output("rota: ran deliver")
         id = server.get("/dawdle")
-        server.has_said("a body has begun")
+        server.wait_for_output("a job has begun")
         server.send(signal.SIGTERM)
         assert server.ended() == 0
-        assert handed_back(app, id)
+        assert was_released(app, id)
         assert app.workers() == []
 
 
 @on_sqlite
 @pytest.mark.all_stores
 @pytest.mark.slow
-def test_a_simple_server_for_wsgi_starts_it_with_the_first_request(programs: Programs) -> None:
+def test_a_simple_wsgi_server_starts_the_worker_at_the_first_request(programs: Programs) -> None:
     with Rota(programs.url) as app:
         server = programs.script("embedded_wsgi.py")
-        server.has_said("port=")
+        server.wait_for_output("port=")
         assert app.workers() == []
         assert app.get(server.get("/")).wait(PATIENCE).status is State.SUCCEEDED
         id = server.get("/dawdle")
-        server.has_said("served 2")
-        server.has_said("a body has begun")
+        server.wait_for_output("served 2")
+        server.wait_for_output("a job has begun")
         server.send(signal.SIGTERM)
         assert server.ended() == 143
-        assert handed_back(app, id)
+        assert was_released(app, id)
 
 
 @on_sqlite
@@ -183,7 +183,7 @@ def test_a_main_coroutine_that_returns_during_the_shutdown_still_exits_with_143(
     with Rota(programs.url) as app:
         app.named("charge").using(queue="mail").enqueue()
         program = programs.script("returning_script.py", form)
-        program.has_said("a charge has begun")
+        program.wait_for_output("a charge has begun")
         program.send(signal.SIGTERM)
         assert program.ended() == 143
 
@@ -195,10 +195,10 @@ def test_sigterm_runs_the_programs_cleanup_before_it_waits_for_sync_jobs(program
     with Rota(programs.url) as app:
         jobs = [app.named(name).using(queue="mail").enqueue() for name in names]
         program = programs.script("cleanup_script.py")
-        program.has_said("the program is ready")
-        program.has_said("a listener has begun")
+        program.wait_for_output("the program is ready")
+        program.wait_for_output("a listener has begun")
         if "charge" in names:
-            program.has_said("a charge has begun")
+            program.wait_for_output("a charge has begun")
         program.send(signal.SIGTERM)
         assert program.ended() == 143
         assert {job.refresh().status for job in jobs} == {State.SUCCEEDED}
@@ -211,7 +211,7 @@ def test_a_shutdown_waits_for_the_timed_out_thread_of_a_sequence(programs: Progr
     with Rota(programs.url) as app:
         job = app.named("save").using(sequence="document", max_attempts=1).enqueue(str(tmp_path))
         program = programs.python("-m", *command.split())
-        program.has_said("Its job stays running")
+        program.wait_for_output("Its job stays running")
         program.send(signal.SIGTERM)
         (tmp_path / "stopping").touch()
         assert (program.ended(), job.refresh().status) == (0, State.FAILED)
@@ -224,7 +224,7 @@ def test_sigterm_leaves_no_task_on_the_programs_loop(programs: Programs) -> None
     with Rota(programs.url) as app:
         app.named("charge").using(queue="mail").enqueue()
         program = programs.script("awaiting_script.py")
-        program.has_said("the program is ready")
-        program.has_said("a charge has begun")
+        program.wait_for_output("the program is ready")
+        program.wait_for_output("a charge has begun")
         program.send(signal.SIGTERM)
         assert program.ended() == 143

@@ -1,4 +1,4 @@
-"""Workers keep to the limits of tasks together, and take what has room at once."""
+"""Workers enforce the limits of tasks together, and start a job as soon as its limit allows."""
 
 from __future__ import annotations
 
@@ -98,7 +98,7 @@ def test_held_jobs_keep_starting_without_a_poll_when_no_claim_finds_the_limit_fu
 
 
 @pytest.mark.slow(unless="redis")
-def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: Rota) -> None:
+def test_a_freed_permit_goes_by_priority_and_then_by_age(app: Rota) -> None:
     order: list[str] = []
     go = threading.Event()
     begun = threading.Event()
@@ -122,14 +122,14 @@ def test_a_freed_permit_goes_to_the_larger_priority_and_then_to_the_older(app: R
 
 
 @pytest.mark.slow(unless="sqlite")
-def test_a_queue_whose_jobs_are_all_held_gets_its_turns(app: Rota) -> None:
+def test_a_queue_whose_jobs_are_all_held_is_still_served(app: Rota) -> None:
     """A worker that serves all queues does not see it among those with queued jobs, save while its limit is looked at."""
     begun, go_on = threading.Event(), threading.Event()
-    told: list[str] = []
+    started: list[str] = []
 
     @app.task(concurrency=1)
     def one(name: str) -> None:
-        told.append(name)
+        started.append(name)
         begun.set()
         go_on.wait(PATIENCE)
 
@@ -141,12 +141,12 @@ def test_a_queue_whose_jobs_are_all_held_gets_its_turns(app: Rota) -> None:
         go_on.set()
         for job in jobs:
             job.wait(PATIENCE)
-    assert told.index("high") <= 2  # one may go before, which was let out together with it
-    assert "low" not in told[told.index("high") : told.index("high") + 5]
+    assert started.index("high") <= 2  # one may go before, which was let out together with it
+    assert "low" not in started[started.index("high") : started.index("high") + 5]
 
 
 @pytest.mark.slow(unless="redis")
-def test_starts_of_a_rate_are_an_interval_apart_and_go_on_without_a_poll(app: Rota) -> None:
+def test_starts_under_a_rate_limit_are_evenly_spaced_and_need_no_poll(app: Rota) -> None:
     @app.task(rate="20/s")
     def spaced() -> None: ...
 
@@ -200,7 +200,7 @@ def test_a_key_that_exits_fails_its_job_and_not_the_worker(app: Rota) -> None:
 
 
 @pytest.mark.slow(unless="sqlite")
-def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
+def test_a_key_function_that_writes_to_the_store_does_not_deadlock(app: Rota) -> None:
     @app.task
     def other() -> None: ...
 
@@ -225,7 +225,7 @@ def test_a_key_that_writes_to_the_store_hangs_nobody(app: Rota) -> None:
 @pytest.mark.parametrize("outcome", ["fails", "times out", "is released", "is cancelled"])
 @pytest.mark.slow(unless="sqlite-(times|is c)|redis-(fails|is r)")
 @pytest.mark.full(unless="sqlite|fails|released")
-def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, start_timeout: StartTimeout) -> None:
+def test_a_permit_is_freed_however_its_job_ends(app: Rota, outcome: str, start_timeout: StartTimeout) -> None:
     begun = threading.Event()
 
     @app.task(concurrency=1, max_attempts=1, timeout=0.3 if outcome == "times out" else None)
@@ -256,13 +256,13 @@ def test_however_a_job_ends_its_permit_is_given_back(app: Rota, outcome: str, st
 
 
 @pytest.mark.slow(unless="redis")
-def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None:
-    told = threading.Event()
+def test_a_retry_that_reports_an_external_limit_starts_a_cooldown_for_every_job(app: Rota) -> None:
+    throttled = threading.Event()
 
     @app.task(rate="2/s", retry="0s")
     def call() -> None:
-        if not told.is_set():
-            told.set()
+        if not throttled.is_set():
+            throttled.set()
             raise Retry(after=0.6, limit=True)
 
     jobs = call.enqueue_many([()] * 3)
@@ -275,7 +275,7 @@ def test_a_partners_own_limit_starts_a_cooldown_for_every_job(app: Rota) -> None
 
 
 @pytest.mark.slow(unless="redis")
-def test_a_size_that_is_set_at_run_time_holds_at_once(app: Rota) -> None:
+def test_a_limit_size_that_is_set_at_run_time_applies_at_once(app: Rota) -> None:
     crowd = Crowd()
     go = threading.Event()
 
@@ -297,7 +297,7 @@ def test_a_size_that_is_set_at_run_time_holds_at_once(app: Rota) -> None:
 
 
 @pytest.mark.slow(unless="redis")
-def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> None:
+def test_a_faster_rate_applies_at_once_to_jobs_that_the_slower_rate_held(app: Rota) -> None:
     """It was to open in hours, and until then the worker sleeps."""
 
     @app.task(name="call", rate="1/6h")
@@ -324,7 +324,7 @@ def test_a_faster_rate_counts_at_once_for_what_a_slow_one_held(app: Rota) -> Non
 
 
 @pytest.mark.slow(unless="redis")
-def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: Rota) -> None:
+def test_the_permit_of_a_dead_workers_job_is_freed_when_its_lease_expires(app: Rota) -> None:
     begun = threading.Event()
 
     @app.task(concurrency=1)
@@ -332,11 +332,12 @@ def test_a_job_of_a_worker_that_died_gives_its_permit_back_with_its_lease(app: R
         begun.set()
 
     job = narrow.enqueue()
-    dead = WorkerRow(new_id(), "dead", "h", 1, None, [], 1, SECOND // 2, "1")
+    dead = WorkerRow(new_id(), "dead", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=SECOND // 2, version="1")
     app.store.join(dead)
     assert app._limit_registry is not None
     assert [
-        claimed.id for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), 1, 1), app._limit_registry).claimed
+        claimed.id
+        for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), limit=1, slots=1), app._limit_registry).claimed
     ] == [job.id]
     with working(app, lease=1.5):
         assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -359,10 +360,12 @@ def test_held_jobs_run_once_no_code_declares_their_limit(app: Rota, store_url: s
     def narrow() -> None: ...
 
     first, second = narrow.enqueue(), narrow.enqueue()
-    holder = WorkerRow(new_id(), "holder", "h", 1, None, [], 1, 3_600 * SECOND, "1")
+    holder = WorkerRow(
+        new_id(), "holder", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=3_600 * SECOND, version="1"
+    )
     app.store.join(holder)
     assert app._limit_registry is not None
-    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), 2, 2), app._limit_registry).claimed) == 1
+    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), limit=2, slots=2), app._limit_registry).claimed) == 1
     assert second.refresh().status is State.HELD
     later = Rota("memory://")
     later._lazy_store._store = app.store  # the same app, deployed without the limit

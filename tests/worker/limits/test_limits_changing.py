@@ -1,4 +1,4 @@
-"""A limit changes while jobs wait under it: in a worker that claimed them ahead, or beside code that is replaced."""
+"""A limit changes while jobs wait under it: prefetched in a worker, or during a deploy."""
 
 from __future__ import annotations
 
@@ -33,12 +33,12 @@ class Partner:
 
     def __init__(self, app: Rota) -> None:
         self.called: list[int] = []
-        self.answers = threading.Event()
+        self.may_reply = threading.Event()
 
         @app.task(name="call", concurrency=Limit(200, name="partner"))
         def call(number: int) -> None:
             self.called.append(number)
-            self.answers.wait(PATIENCE)
+            self.may_reply.wait(PATIENCE)
             if number == 0:
                 raise Retry(after=600, limit=True)
 
@@ -61,7 +61,7 @@ def test_no_prefetched_job_starts_after_a_cooldown_began(app: Rota, partner: Par
     partner.call.enqueue_many([(number,) for number in range(10)])
     with working(app, concurrency=1):
         eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
-        partner.answers.set()
+        partner.may_reply.set()
         eventually(lambda: count(app, State.HELD) + len(partner.called) == 10)
     assert partner.called == [0]
 
@@ -71,11 +71,11 @@ def test_prefetched_jobs_are_released_when_another_worker_starts_a_cooldown(app:
     with working(app, concurrency=1, queues=["default"]), Rota(app.url) as other:
         eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 1)
         elsewhere = Partner(other)
-        elsewhere.answers.set()
+        elsewhere.may_reply.set()
         elsewhere.call.using(queue="other").enqueue(0)
         other.run_one(["other"])
         eventually(lambda: count(app, State.RUNNING) == 1)
-        partner.answers.set()
+        partner.may_reply.set()
         eventually(lambda: count(app, State.HELD) == 9)
     assert partner.called == [1]
 
@@ -86,7 +86,7 @@ def test_prefetched_jobs_are_released_when_their_limit_is_lowered(app: Rota, par
         eventually(lambda: count(app, State.RUNNING) == 10 and len(partner.called) == 2)
         app.set_limit("partner", 1)
         eventually(lambda: count(app, State.RUNNING) == 2)
-        partner.answers.set()
+        partner.may_reply.set()
         assert {(job.wait(PATIENCE).status, job.attempt) for job in jobs} == {(State.SUCCEEDED, 1)}
 
 
@@ -105,7 +105,7 @@ def held_by_old_code(url: str, many: int) -> list[str]:
 
 
 @pytest.mark.slow
-def test_jobs_of_a_task_that_has_left_a_shared_limit_are_let_out_and_the_others_stay(app: Rota) -> None:
+def test_held_jobs_of_a_task_that_has_left_a_shared_limit_run_and_the_others_stay_held(app: Rota) -> None:
     held_by_old_code(app.url, 210)
     app.task(name="send")(nothing)
     app.task(name="ask", rate=HOURLY)(nothing)
@@ -120,7 +120,7 @@ def test_jobs_whose_limit_gained_a_key_leave_the_shared_partition(app: Rota) -> 
         assert {app.get(id).wait(PATIENCE).status for id in ids} == {State.SUCCEEDED}
 
 
-def test_jobs_that_old_code_holds_are_released_when_it_has_gone(app: Rota) -> None:
+def test_jobs_held_by_a_limit_of_old_code_are_requeued_once_the_old_workers_are_gone(app: Rota) -> None:
     app.task(name="send")(nothing)
     app.task(name="ask", rate=HOURLY)(nothing)
     with Rota(app.url) as old, working(old, queues=["none"]) as last_of_old:
@@ -158,7 +158,7 @@ def building(app: Rota, **limits: Any) -> Iterator[threading.Event]:
             done.set()
 
 
-def places(app: Rota) -> dict[tuple[str, str], int]:
+def permits_in_use(app: Rota) -> dict[tuple[str, str], int]:
     return {(partition.name, partition.key): partition.running for partition in app.store.partitions() if partition.running}
 
 
@@ -183,9 +183,9 @@ def test_a_job_of_an_old_worker_takes_one_permit_of_each_new_limit(app: Rota, ol
     with building(old, concurrency=kept) as done, working(app, queues=["default"]), working(app, queues=["default"]):
         eventually(lambda: len(app.store.workers()) == 3)
         build.using(queue="old").enqueue_many([(1,), (2,)])
-        eventually(lambda: places(app) == {("added", ""): 2, ("kept", ""): 2})
+        eventually(lambda: permits_in_use(app) == {("added", ""): 2, ("kept", ""): 2})
         done.set()
-        eventually(lambda: places(app) == {})
+        eventually(lambda: permits_in_use(app) == {})
 
 
 def test_a_drain_counts_what_old_workers_still_run(app: Rota, old: Rota) -> None:
@@ -197,7 +197,7 @@ def test_a_drain_counts_what_old_workers_still_run(app: Rota, old: Rota) -> None
         assert app.drain() == []
 
 
-def test_a_permit_is_freed_with_its_job_although_its_adopter_has_gone(app: Rota, old: Rota) -> None:
+def test_an_adopted_permit_is_freed_with_its_job_although_the_adopting_worker_is_gone(app: Rota, old: Rota) -> None:
     shared = Limit(1, name="shared")
     build = app.task(name="build", queue="old", concurrency=shared)(nothing)
     other = old.task(name="other", queue="old", concurrency=shared)(nothing)

@@ -80,7 +80,7 @@ def test_prefetched_and_slow_jobs_together_keep_to_the_limit(app: Rota) -> None:
     assert 30 <= crowd.most <= 40
 
 
-def test_a_smaller_size_that_is_set_holds_at_once_for_workers_that_prefetch(app: Rota) -> None:
+def test_a_lowered_limit_applies_at_once_to_workers_that_prefetch(app: Rota) -> None:
     crowd = Crowd()
     go = threading.Event()
 
@@ -118,7 +118,7 @@ def test_a_cooldown_also_stops_workers_that_prefetch(app: Rota) -> None:
 
 
 @pytest.mark.parametrize("committed", [True, False])
-def test_a_job_that_is_finished_within_its_task_functions_transaction_gives_its_permit_back(app: Rota, committed: bool) -> None:
+def test_a_job_that_finishes_in_its_own_transaction_frees_its_permit(app: Rota, committed: bool) -> None:
     @app.task(concurrency=400)
     def wide() -> None: ...
 

@@ -1,4 +1,4 @@
-"""Supervisors as the command line starts them, with real processes under them, on stores that these can share."""
+"""Fixtures: supervisors started from the command line, with real worker processes and a store that they share."""
 
 from __future__ import annotations
 
@@ -31,8 +31,8 @@ from rota import Rota, current_job
 
 app = Rota(os.environ["SHOP_URL"])
 LEDGER = os.environ["SHOP_LEDGER"]
-with open(LEDGER + ".loaded", "a") as told:
-    told.write(f"{os.getpid()}\\n")
+with open(LEDGER + ".loaded", "a") as file:
+    file.write(f"{os.getpid()}\\n")
 
 
 @app.task(name="quick", retry="0s")
@@ -110,8 +110,8 @@ class Supervised:
                     found.append(child)
         return found
 
-    def said(self, pattern: str, times: int = 1) -> list[str]:
-        """Wait until it has said this so often, and answer what was found."""
+    def wait_for_log(self, pattern: str, times: int = 1) -> list[str]:
+        """Wait until it has logged this so often, and return the matches."""
         return eventually(lambda: len(found := re.findall(pattern, self.log)) >= times and found, within=PATIENCE)
 
     def send(self, number: int) -> None:

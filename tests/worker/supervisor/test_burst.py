@@ -27,13 +27,13 @@ def test_idle_processes_stay_until_the_last_job_ends(launcher: Launcher, app: Ro
     assert app.workers() == []
 
 
-def test_a_process_that_a_job_ends_is_replaced_and_the_job_retried(launcher: Launcher, app: Rota) -> None:
+def test_a_process_that_a_job_exits_is_replaced_and_the_job_is_retried(launcher: Launcher, app: Rota) -> None:
     job = app.named("leave").using(max_attempts=2).enqueue()
     assert launcher.start("--burst", "--processes", "1").wait() == 0
     assert (job.refresh().status, job.attempt) == (State.FAILED, 2)
 
 
-def test_it_cannot_be_combined_with_reload(launcher: Launcher) -> None:
+def test_burst_cannot_be_combined_with_reload(launcher: Launcher) -> None:
     worker = launcher.start("--burst", "--reload")
     assert worker.wait() == 2
     assert "use only one of them" in worker.log

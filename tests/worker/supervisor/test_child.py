@@ -1,4 +1,4 @@
-"""What a supervisor has open for a process, also where the system has no more to give."""
+"""A supervisor's pipes and threads for a child process, also when the system runs out of them."""
 
 from __future__ import annotations
 
@@ -18,23 +18,23 @@ pytestmark = pytest.mark.slow
 
 
 def begin(post: SimpleQueue[Received | Exited] | None = None, *command: str) -> Child:
-    return Child(1, None, command or ["sleep", "60"], "/", (post or SimpleQueue()).put)
+    return Child(number=1, name=None, command=command or ["sleep", "60"], folder="/", post=(post or SimpleQueue()).put)
 
 
 def files() -> int:
     return len(list(Path("/proc/self/fd").iterdir()))
 
 
-@pytest.mark.parametrize("room", range(6))
-def test_where_too_few_files_can_be_open_none_is_left_open(room: int) -> None:
+@pytest.mark.parametrize("allowance", range(6))
+def test_a_start_that_hits_the_open_file_limit_leaks_no_file(allowance: int) -> None:
     before = files()
     for _ in range(3):
-        with open_file_allowance(room), pytest.raises(OSError, match="Too many open files"):
+        with open_file_allowance(allowance), pytest.raises(OSError, match="Too many open files"):
             begin()
     assert files() == before
 
 
-def test_where_no_thread_can_be_started_nothing_is_left() -> None:
+def test_a_start_that_cannot_create_a_thread_leaks_no_file_or_process() -> None:
     before, running, former = files(), psutil.Process().children(), threading.stack_size()
     threading.stack_size((1 << 47) - 4096)  # more than the address space holds
     try:
@@ -47,7 +47,7 @@ def test_where_no_thread_can_be_started_nothing_is_left() -> None:
 
 
 @pytest.mark.timeout(30)
-def test_one_that_does_not_read_holds_nobody_up() -> None:
+def test_sending_to_a_child_that_does_not_read_does_not_block() -> None:
     posted: SimpleQueue[Received | Exited] = SimpleQueue()
     child = begin(posted)
     for _ in range(100):
@@ -67,16 +67,16 @@ os.kill(os.getpid(), 9)
 
 
 @pytest.mark.timeout(30)
-def test_its_end_is_noticed_although_a_process_that_it_left_holds_its_pipes() -> None:
+def test_a_childs_exit_is_noticed_although_a_grandchild_holds_its_pipes() -> None:
     posted: SimpleQueue[Received | Exited] = SimpleQueue()
     before, threads = files(), threading.active_count()
     child = begin(posted, sys.executable, "-c", LEAVES)
-    said = [posted.get(timeout=PATIENCE) for _ in range(2)]
-    assert isinstance(said[0], Received)
-    left = psutil.Process(int(said[0].rest))
+    messages = [posted.get(timeout=PATIENCE) for _ in range(2)]
+    assert isinstance(messages[0], Received)
+    left = psutil.Process(int(messages[0].rest))
     try:
-        assert (said[0].word, left.is_running()) == ("joined", True)
-        assert isinstance(said[1], Exited)
+        assert (messages[0].word, left.is_running()) == ("joined", True)
+        assert isinstance(messages[1], Exited)
         assert child.describe_exit() == "was killed by SIGKILL"
         child.close()
         eventually(lambda: (files(), threading.active_count()) == (before, threads))

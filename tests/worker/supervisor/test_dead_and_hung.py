@@ -1,4 +1,4 @@
-"""Processes that die or stand still are replaced, and what they had in hand comes back."""
+"""Dead and hung worker processes are replaced, and their jobs are requeued."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ both = pytest.mark.parametrize("url", ["sqlite", "postgres"], indirect=True)
 
 @both
 @pytest.mark.full(unless="sqlite")
-def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(launcher: Launcher, app: Rota) -> None:
+def test_the_jobs_of_a_killed_process_are_requeued_long_before_its_lease_expires(launcher: Launcher, app: Rota) -> None:
     job = app.named("until").enqueue(str(launcher.folder / "go"))
     parent = launcher.start("--processes", "2", "--lease", "10m")
     launcher.working(2)
@@ -37,12 +37,12 @@ def test_the_jobs_of_a_killed_process_come_back_long_before_its_lease_ends(launc
     assert job.wait(PATIENCE).status is State.SUCCEEDED
     assert (job.attempt, [attempt.outcome for attempt in job.attempts()]) == (2, ["lost"])
     assert row.pid not in launcher.working(2)
-    parent.said(rf"\(pid {row.pid}\) was killed by SIGKILL: another starts at once")
+    parent.wait_for_log(rf"\(pid {row.pid}\) was killed by SIGKILL: another starts at once")
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_so_do_those_of_the_only_process(launcher: Launcher, app: Rota) -> None:
+def test_the_jobs_of_the_only_process_are_requeued_when_it_is_killed(launcher: Launcher, app: Rota) -> None:
     job = app.named("until").enqueue(str(launcher.folder / "go"))
     parent = launcher.start("--processes", "1", "--lease", "10m")
     [pid] = launcher.working(1)
@@ -55,12 +55,12 @@ def test_so_do_those_of_the_only_process(launcher: Launcher, app: Rota) -> None:
 
 
 @pytest.mark.slow
-def test_so_do_those_of_one_that_a_task_function_ended_with_status_zero(launcher: Launcher, app: Rota) -> None:
+def test_a_job_that_exits_its_process_with_status_zero_is_rescued_at_once(launcher: Launcher, app: Rota) -> None:
     job = app.named("leave").using(max_attempts=1).enqueue()
     parent = launcher.start("--processes", "1", "--lease", "10m")
     assert job.wait(PATIENCE).status is State.FAILED
     assert "worker lost" in (job.reason or "")
-    parent.said(r"exited with status 0: another starts at once")
+    parent.wait_for_log(r"exited with status 0: another starts at once")
     launcher.working(1)
     assert parent.stopped() == 0
 
@@ -82,32 +82,32 @@ def test_a_job_that_kills_its_process_ends_failed_and_the_next_one_runs(launcher
 
 
 @pytest.mark.slow
-def test_the_waits_grow_while_processes_die_soon_after_their_start(launcher: Launcher, app: Rota) -> None:
+def test_restarts_back_off_while_processes_die_soon_after_their_start(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "1")
-    for number, said in enumerate(["at once", "in 1 s", "in 2 s"], 1):
+    for number, delay in enumerate(["at once", "in 1 s", "in 2 s"], 1):
         [pid] = launcher.working(1) if number == 1 else eventually(lambda: [p.pid for p in parent.processes()], within=PATIENCE)
         os.kill(pid, signal.SIGKILL)
-        assert parent.said(rf"\(pid {pid}\) was killed by SIGKILL: another starts (.*)") == [said]
+        assert parent.wait_for_log(rf"\(pid {pid}\) was killed by SIGKILL: another starts (.*)") == [delay]
     assert parent.log.count("another starts") == 3
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_waits_and_shares_are_bounded() -> None:
+def test_the_restart_delay_and_the_jitter_are_bounded() -> None:
     assert [restart_delay(deaths) for deaths in (1, 2, 3, 100)] == [0.0, 1.0, 2.0, 30.0]
     assert {jittered(10) for _ in range(500)} <= set(range(9, 11))
     assert SupervisorConfig(["x"], processes=2).names() == [None, None]
 
 
 @pytest.mark.slow
-def test_a_process_that_stands_still_is_killed_and_replaced(launcher: Launcher, app: Rota) -> None:
+def test_a_frozen_process_is_killed_and_replaced(launcher: Launcher, app: Rota) -> None:
     job = app.named("until").enqueue(str(launcher.folder / "go"))
     parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
     launcher.working(2)
     eventually(lambda: starts(launcher.execution_log) == 1)
     [row] = [row for row in app.workers() if row.id == job.refresh().row.worker]
     freeze(row.pid, launcher.url)
-    parent.said(rf"\(pid {row.pid}\) has been unresponsive for \d s and is killed")
+    parent.wait_for_log(rf"\(pid {row.pid}\) has been unresponsive for \d s and is killed")
     (launcher.folder / "go").touch()
     assert (job.wait(PATIENCE).status, job.refresh().attempt) == (State.SUCCEEDED, 2)
     assert row.pid not in launcher.working(2)
@@ -139,7 +139,7 @@ def quick() -> None:
 
 
 @pytest.mark.slow
-def test_a_process_whose_threads_wait_for_each_other_is_killed_where_another_gets_on(launcher: Launcher, app: Rota) -> None:
+def test_a_deadlocked_process_is_killed_while_another_makes_progress(launcher: Launcher, app: Rota) -> None:
     (launcher.folder / "locks.py").write_text(DEADLOCK)
     parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s", app="locks:app")
     launcher.working(2)
@@ -177,9 +177,7 @@ def hog() -> None:
 
 
 @pytest.mark.slow
-def test_a_task_function_that_holds_pythons_lock_for_longer_than_the_lease_is_no_reason_to_kill(
-    launcher: Launcher, app: Rota
-) -> None:
+def test_a_process_whose_task_holds_the_gil_for_longer_than_the_lease_is_not_killed(launcher: Launcher, app: Rota) -> None:
     (launcher.folder / "hogs.py").write_text(HOG)
     job = app.named("hog").using(max_attempts=1).enqueue()
     parent = launcher.start("--processes", "1", "--lease", "1s", "--wedged-after", "60s", app="hogs:app")
@@ -231,9 +229,9 @@ def test_an_unavailable_or_hung_database_ends_no_worker(disposable_server: tuple
     parent = launcher.start("--processes", "2", "--lease", "1s", "--wedged-after", "4s")
     pids = launcher.working(2)
     server.stop()
-    parent.said("the store is unavailable", times=4)
+    parent.wait_for_log("the store is unavailable", times=4)
     server.start()
-    parent.said("the store is available again", times=2)
+    parent.wait_for_log("the store is available again", times=2)
     with server.paused():
         until = time.monotonic() + 8
         eventually(lambda: time.monotonic() > until)

@@ -1,4 +1,4 @@
-"""Signals that come while a process still loads what it needs to heed them, and the end of its terminal."""
+"""Signals that arrive before a process has installed its handlers, and a terminal that closes."""
 
 from __future__ import annotations
 
@@ -48,9 +48,9 @@ def early(launcher: Launcher) -> Early:
 
 @pytest.mark.parametrize("at", ["rota.cli.group", "rota.worker.supervisor.supervisor"])
 @pytest.mark.full(unless="group")
-def test_a_hang_up_ends_no_supervisor(launcher: Launcher, app: Rota, early: Early, at: str) -> None:
+def test_an_early_sighup_does_not_end_the_supervisor(launcher: Launcher, app: Rota, early: Early, at: str) -> None:
     parent = early("--processes", "1", number=signal.SIGHUP, at=at)
-    parent.said("rolling restart: done")
+    parent.wait_for_log("rolling restart: done")
     launcher.working(1)
     assert parent.stopped() == 0
 
@@ -71,7 +71,9 @@ def test_a_supervisor_that_is_interrupted_starts_nothing(launcher: Launcher, ear
 
 
 @pytest.mark.parametrize(("number", "status"), [(signal.SIGHUP, -signal.SIGHUP), (signal.SIGINT, 130)])
-def test_a_lone_worker_ends_as_ever(launcher: Launcher, early: Early, number: int, status: int) -> None:
+def test_an_early_signal_ends_an_unsupervised_worker_without_output(
+    launcher: Launcher, early: Early, number: int, status: int
+) -> None:
     lone = early(number=number, at="rota.cli.group")
     assert lone.wait() == status
     assert lone.log == ""
@@ -80,10 +82,10 @@ def test_a_lone_worker_ends_as_ever(launcher: Launcher, early: Early, number: in
 ON_A_TERMINAL = """
 import os, pty, signal, sys, time
 ends, how, *command = sys.argv[1:]
-said = os.dup(2)
+stderr = os.dup(2)
 pid, terminal = pty.fork()
 if pid == 0:
-    os.dup2(said, 2)
+    os.dup2(stderr, 2)
     if how == "nohup":
         signal.signal(signal.SIGHUP, signal.SIG_IGN)
     os.execvp(command[0], command)
@@ -105,7 +107,7 @@ def start_on_terminal(launcher: Launcher) -> Early:
 
 
 @pytest.mark.parametrize("options", [(), ("--processes", "1")], ids=["lone", "supervised"])
-def test_the_end_of_its_terminal_stops_it(
+def test_a_worker_shuts_down_when_its_terminal_closes(
     launcher: Launcher, app: Rota, start_on_terminal: Early, options: tuple[str, ...]
 ) -> None:
     parent = start_on_terminal(*options, "--shutdown-timeout", "0.1s", how="plain")
@@ -118,12 +120,14 @@ def test_the_end_of_its_terminal_stops_it(
 
 @pytest.mark.parametrize("options", [(), ("--processes", "1")], ids=["lone", "supervised"])
 @pytest.mark.full(unless="supervised")
-def test_with_nohup_it_goes_on(launcher: Launcher, app: Rota, start_on_terminal: Early, options: tuple[str, ...]) -> None:
+def test_a_worker_under_nohup_survives_its_closed_terminal(
+    launcher: Launcher, app: Rota, start_on_terminal: Early, options: tuple[str, ...]
+) -> None:
     parent = start_on_terminal(*options, how="nohup")
     launcher.working(1)
     (launcher.folder / "end").touch()
     if options:
-        parent.said("rolling restart: done")
+        parent.wait_for_log("rolling restart: done")
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     [worker] = psutil.Process(parent.pid).children()
     worker.send_signal(signal.SIGTERM)

@@ -1,4 +1,4 @@
-"""As the first process of a container, and on a system that lacks what only Unix has."""
+"""The supervisor as PID 1 of a container, and on a system without Unix's signals and calls."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def first_process(started: Supervised) -> psutil.Process:
 
 
 @needs_namespace
-def test_as_process_one_it_honours_signals_and_leaves_no_zombies(launcher: Launcher, app: Rota) -> None:
+def test_a_supervisor_as_pid_1_honours_signals_and_leaves_no_zombies(launcher: Launcher, app: Rota) -> None:
     (launcher.folder / "orphans.py").write_text(ORPHANS)
     outer = launcher.start("--processes", "2", app="orphans:app", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
@@ -55,14 +55,14 @@ def test_as_process_one_it_honours_signals_and_leaves_no_zombies(launcher: Launc
     eventually(lambda: [child.status() for child in supervisor.children()].count(psutil.STATUS_ZOMBIE) == 0)
     eventually(lambda: len(supervisor.children()) == 2)
     supervisor.send_signal(signal.SIGHUP)
-    outer.said("rolling restart: done")
+    outer.wait_for_log("rolling restart: done")
     supervisor.send_signal(signal.SIGTERM)
     assert outer.wait() == 0
     assert app.workers() == []
 
 
 @needs_namespace
-def test_when_process_one_is_killed_nothing_is_left(launcher: Launcher, app: Rota) -> None:
+def test_no_process_survives_when_the_supervisor_is_killed_as_pid_1(launcher: Launcher, app: Rota) -> None:
     outer = launcher.start("--processes", "2", before=PID_NAMESPACE)
     eventually(lambda: len(app.workers()) == 2, within=PATIENCE)
     supervisor = first_process(outer)
@@ -88,7 +88,7 @@ main()
 """
 
 
-def test_it_runs_on_a_system_without_the_signals_and_calls_of_unix(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
+def test_a_supervisor_runs_without_the_signals_and_calls_of_unix(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
     (tmp_path / "elsewhere.py").write_text(ELSEWHERE)
     parent = launcher.start("--processes", "2", before=(), module="elsewhere")
     first = launcher.working(2)

@@ -44,7 +44,7 @@ def get(port: int, path: str) -> tuple[int, str]:
 
 
 @MODES
-def test_it_is_live_throughout_and_ready_only_while_it_takes_jobs(
+def test_a_worker_is_always_live_and_is_ready_only_while_it_takes_jobs(
     launcher: Launcher, app: Rota, port: int, options: tuple[str, ...]
 ) -> None:
     (launcher.folder / "shop.py").write_text(SHOP + "while not os.path.exists('load'):\n    time.sleep(0.01)\n")

@@ -1,4 +1,4 @@
-"""Processes are replaced after so many jobs, or when they have grown too large."""
+"""Worker processes are replaced after `--max-jobs` jobs, or when they use too much memory."""
 
 from __future__ import annotations
 
@@ -32,10 +32,10 @@ def leak(megabytes: int) -> None:
 
 
 @pytest.mark.slow
-def test_a_process_is_replaced_after_so_many_jobs(launcher: Launcher, app: Rota) -> None:
+def test_a_process_is_replaced_after_max_jobs(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--max-jobs", "40", "--name", "only")
     [first] = launcher.working(1)
-    parent.said("serves all queues")  # or that would be taken for the greeting of its successor
+    parent.wait_for_log("serves all queues")  # or that would be taken for the greeting of its successor
     ids: list[str] = []
     for _ in range(2):
         before = len(parent.log)
@@ -61,7 +61,7 @@ def test_a_process_that_has_grown_too_large_is_replaced_and_the_others_are_not(
     before = launcher.working(processes)
     assert app.named("leak").enqueue(300).wait(60).status is State.SUCCEEDED
     [grown] = {line.pid for line in lines(launcher.execution_log)}
-    [seen] = parent.said(rf"\(pid {grown}\) is being replaced: it uses (\d+) MB of memory")
+    [seen] = parent.wait_for_log(rf"\(pid {grown}\) is being replaced: it uses (\d+) MB of memory")
     assert 180 <= int(seen) < 400  # it may be seen while it grows, and its own limit is nine tenths of the given one or more
     eventually(lambda: grown not in [row.pid for row in app.workers()] and len(app.workers()) == processes, within=PATIENCE)
     assert len({*before} & {row.pid for row in app.workers()}) == processes - 1
@@ -76,7 +76,7 @@ def test_a_worker_due_for_recycling_keeps_working_while_its_successor_cannot_sta
     (launcher.folder / "shop.py").write_text("this is no Python")
     for _ in range(2):
         assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
-    parent.said("before it could take over from worker 1")
+    parent.wait_for_log("before it could take over from worker 1")
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (launcher.folder / "shop.py").write_text(good)
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [first]), within=PATIENCE)

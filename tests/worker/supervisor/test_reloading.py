@@ -1,4 +1,4 @@
-"""`--reload`: a change of a Python file's content starts the workers anew, and nothing else does."""
+"""`--reload` restarts the workers when the content of a Python file changes, and only then."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def parent(launcher: Launcher, package: Path) -> Iterator[Supervised]:
     assert started.stopped() == 0
 
 
-def test_only_a_real_change_of_code_is_one(parent: Supervised, launcher: Launcher, package: Path, app: Rota) -> None:
+def test_only_changed_python_code_triggers_a_reload(parent: Supervised, launcher: Launcher, package: Path, app: Rota) -> None:
     [before] = launcher.working(1)
     (package / "words.py").read_text()
     (package / "words.py").touch()
@@ -56,7 +56,7 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, launcher: Launche
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (package / "late.txt").write_text("LATE = True\n")
     (package / "late.txt").rename(package / "late.py")  # whole at once, or it might be seen to change twice
-    assert parent.said(CHANGED) == ["late.py"]
+    assert parent.wait_for_log(CHANGED) == ["late.py"]
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [before]), within=PATIENCE)
     assert parent.log.count("changed: ") == 1
     assert "watchfiles" not in parent.log
@@ -65,11 +65,13 @@ def test_only_a_real_change_of_code_is_one(parent: Supervised, launcher: Launche
     assert len(launcher.loaded()) == 2
 
 
-def test_a_running_job_is_released_and_begins_anew(parent: Supervised, launcher: Launcher, package: Path, app: Rota) -> None:
+def test_a_reload_releases_a_running_job_and_it_starts_again(
+    parent: Supervised, launcher: Launcher, package: Path, app: Rota
+) -> None:
     job = app.named("until").using(max_attempts=1).enqueue(str(launcher.folder / "go"))
     eventually(lambda: starts(launcher.execution_log) == 1)
     (package / "new.py").write_text("NEW = True\n")
-    assert parent.said(CHANGED) == ["new.py"]
+    assert parent.wait_for_log(CHANGED) == ["new.py"]
     eventually(lambda: starts(launcher.execution_log) == 2, within=PATIENCE)
     assert job.refresh().attempt == 1
     (launcher.folder / "go").touch()
@@ -77,11 +79,11 @@ def test_a_running_job_is_released_and_begins_anew(parent: Supervised, launcher:
     assert job.row.excused == 1
 
 
-def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
+def test_an_import_error_is_shown_and_the_supervisor_waits_for_the_next_change(
     parent: Supervised, launcher: Launcher, package: Path, app: Rota
 ) -> None:
     (package / "words.py").write_text("GREETING = \n")
-    parent.said("during startup: waiting for a file to change")
+    parent.wait_for_log("during startup: waiting for a file to change")
     assert parent.log.count("SyntaxError: ") == 1
     assert parent.processes() == []
     assert app.workers() == []
@@ -91,10 +93,10 @@ def test_code_that_does_not_load_is_shown_and_the_next_change_waited_for(
 
 
 @pytest.mark.full
-def test_one_that_does_not_load_at_the_start_is_no_end_either(launcher: Launcher, package: Path, app: Rota) -> None:
+def test_an_import_error_at_startup_also_waits_for_the_next_change(launcher: Launcher, package: Path, app: Rota) -> None:
     (package / "words.py").write_text("GREETING = \n")
     parent = launcher.start("--reload", "--processes", "2", app="stall.tasks:app")
-    parent.said("during startup: waiting for a file to change", times=2)
+    parent.wait_for_log("during startup: waiting for a file to change", times=2)
     (package / "words.py").write_text("GREETING = 'late'\n")
     launcher.working(2)
     assert parent.stopped() == 0
@@ -109,13 +111,13 @@ def test_reload_without_watchfiles_names_the_missing_package(launcher: Launcher,
     assert parent.log == "rota: --reload needs the package watchfiles: pip install 'rota[reload]'\n"
 
 
-def test_other_directories_may_be_watched(launcher: Launcher, package: Path, app: Rota) -> None:
+def test_reload_dir_chooses_the_watched_directories(launcher: Launcher, package: Path, app: Rota) -> None:
     other = launcher.folder / "library"
     other.mkdir()
     parent = launcher.start("--reload", "--reload-dir", "library", app="stall.tasks:app")
     [before] = launcher.working(1)
     (package / "words.py").write_text("GREETING = 'unheard'\n")
     (other / "tools.py").write_text("x = 1\n")
-    assert parent.said(CHANGED) == ["tools.py"]
+    assert parent.wait_for_log(CHANGED) == ["tools.py"]
     eventually(lambda: [row.pid for row in app.workers()] not in ([], [before]), within=PATIENCE)
     assert parent.stopped() == 0

@@ -36,7 +36,7 @@ def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last
     launcher.working(2)
     app.stop_workers("w-1", wait=True, timeout=PATIENCE)
     supervisor.send(signal.SIGHUP)
-    supervisor.said("rolling restart: done")
+    supervisor.wait_for_log("rolling restart: done")
     launcher.working(1)
     assert ([each.name for each in app.workers()], len(launcher.loaded())) == (["w-2"], 3)
     app.stop_workers("*")
@@ -45,8 +45,8 @@ def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last
 
 
 GATE = """
-with open(LEDGER + ".importing", "a") as told:
-    told.write("x")
+with open(LEDGER + ".importing", "a") as file:
+    file.write("x")
 while os.path.exists("slow"):
     time.sleep(0.01)
 """

@@ -1,4 +1,4 @@
-"""SIGHUP replaces one process after another, so that they run new code, and there is always somebody at work."""
+"""SIGHUP replaces one process after another, so that they run new code and a worker is always running."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ DONE = "rolling restart: done, every worker is a new process"
 
 
 @pytest.mark.slow
-def test_one_after_another_is_replaced_while_jobs_run_to_their_end(launcher: Launcher, app: Rota) -> None:
+def test_processes_are_replaced_one_by_one_while_running_jobs_finish(launcher: Launcher, app: Rota) -> None:
     go = launcher.folder / "go"
     jobs = app.named("until").enqueue_many([(str(go),)] * 2)
     parent = launcher.start("--processes", "2", "--concurrency", "1")
     before = launcher.working(2)
     eventually(lambda: starts(launcher.execution_log) == 2)
     parent.send(signal.SIGHUP)
-    parent.said(DONE)
+    parent.wait_for_log(DONE)
     assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "2"]
     go.touch()
     eventually(lambda: all(job.refresh().status is State.SUCCEEDED for job in jobs))
@@ -39,9 +39,7 @@ def test_one_after_another_is_replaced_while_jobs_run_to_their_end(launcher: Lau
 
 
 @pytest.mark.slow
-def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(
-    launcher: Launcher, app: Rota, tmp_path: Path
-) -> None:
+def test_new_processes_run_the_new_code_behind_a_changed_symlink(launcher: Launcher, app: Rota, tmp_path: Path) -> None:
     for release in ("one", "two"):
         (tmp_path / release).mkdir()
         text = (tmp_path / "shop.py").read_text().replace('name="quick"', f'name="{release}"')
@@ -52,24 +50,24 @@ def test_the_new_processes_run_the_new_code_also_behind_a_link_that_was_moved(
     (tmp_path / "next").symlink_to("two")
     (tmp_path / "next").rename(tmp_path / "current")
     parent.send(signal.SIGHUP)
-    parent.said(DONE)
+    parent.wait_for_log(DONE)
     assert app.send("two").wait(60).status is State.SUCCEEDED
     assert parent.stopped() == 0
 
 
 @pytest.mark.slow
-def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(launcher: Launcher, app: Rota) -> None:
+def test_a_process_that_fails_to_start_aborts_the_restart_and_the_old_ones_keep_running(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "2")
     before = launcher.working(2)
     good = (launcher.folder / "shop.py").read_text()
     (launcher.folder / "shop.py").write_text(good + "\nthis is no Python\n")
     parent.send(signal.SIGHUP)
-    parent.said(r"rolling restart: worker 1 \(pid \d+\) exited with status 1 during startup, so no more are replaced")
+    parent.wait_for_log(r"rolling restart: worker 1 \(pid \d+\) exited with status 1 during startup, so no more are replaced")
     assert sorted(process.pid for process in parent.processes()) == sorted(before)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
     (launcher.folder / "shop.py").write_text(good)
     parent.send(signal.SIGHUP)
-    parent.said(DONE)
+    parent.wait_for_log(DONE)
     # Only now is it certain that the first restart never went on to worker 2.
     assert re.findall(r"worker (\d) \(pid \d+\) is being replaced", parent.log) == ["1", "1", "2"]
     assert parent.log.count("SyntaxError: ") == 1
@@ -78,7 +76,7 @@ def test_a_new_process_that_does_not_start_ends_it_and_the_others_go_on(launcher
 
 
 def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
-    restart, slots = RollingRestart(), [Slot(number, None, 0.0) for number in (1, 2, 3)]
+    restart, slots = RollingRestart(), [Slot(number, name=None, start_at=0.0) for number in (1, 2, 3)]
     restart.begin(slots)
     assert restart.next() == (slots[0], "rolling restart")
     assert restart.fail(slots[0])
@@ -90,11 +88,11 @@ def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
 
 
 @pytest.mark.slow
-def test_a_stop_during_it_ends_all(launcher: Launcher, app: Rota) -> None:
+def test_a_stop_during_a_rolling_restart_ends_all_processes(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "2")
     launcher.working(2)
     parent.send(signal.SIGHUP)
-    parent.said("is being replaced")
+    parent.wait_for_log("is being replaced")
     children = parent.processes()
     assert parent.stopped() == 0
     assert psutil.wait_procs(children, timeout=PATIENCE)[1] == []
@@ -102,14 +100,14 @@ def test_a_stop_during_it_ends_all(launcher: Launcher, app: Rota) -> None:
 
 
 @pytest.mark.full
-def test_two_in_a_row_end_with_the_newest_code_everywhere(launcher: Launcher, app: Rota) -> None:
+def test_two_overlapping_restarts_leave_every_process_on_the_newest_code(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "2")
     launcher.working(2)
     parent.send(signal.SIGHUP)
-    parent.said("is being replaced")
+    parent.wait_for_log("is being replaced")
     (launcher.folder / "shop.py").write_text((launcher.folder / "shop.py").read_text().replace('name="quick"', 'name="newest"'))
     parent.send(signal.SIGHUP)
-    parent.said(DONE)
+    parent.wait_for_log(DONE)
     eventually(
         lambda: [row.tasks for row in app.workers()] == [["die", "leave", "newest", "single", "until"]] * 2, within=PATIENCE
     )
@@ -119,7 +117,7 @@ def test_two_in_a_row_end_with_the_newest_code_everywhere(launcher: Launcher, ap
 @pytest.mark.slow
 @both
 @pytest.mark.full(unless="sqlite")
-def test_jobs_that_come_in_all_the_while_run_once_each_and_no_worker_is_missing(launcher: Launcher, app: Rota) -> None:
+def test_jobs_enqueued_during_a_restart_run_once_each_and_no_worker_is_missing(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "2")
     launcher.working(2)
     parent.send(signal.SIGHUP)
@@ -146,7 +144,7 @@ def test_two_deploys_during_one_job_use_up_no_attempt(launcher: Launcher, app: R
     for deploy in (1, 2):
         eventually(lambda deploy=deploy: starts(launcher.execution_log) == deploy, within=PATIENCE)
         parent.send(signal.SIGHUP)
-        parent.said(DONE, times=deploy)
+        parent.wait_for_log(DONE, times=deploy)
     eventually(lambda: starts(launcher.execution_log) == 3, within=PATIENCE)
     (launcher.folder / "go").touch()
     assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -161,7 +159,7 @@ def test_a_restart_frees_the_permits_of_released_jobs(launcher: Launcher, app: R
     eventually(lambda: starts(launcher.execution_log) == 1)
     launcher.working(2)
     parent.send(signal.SIGHUP)
-    parent.said(DONE)
+    parent.wait_for_log(DONE)
     eventually(lambda: starts(launcher.execution_log) >= 2, within=PATIENCE)
     (launcher.folder / "go").touch()
     assert [(job.wait(PATIENCE).status, job.refresh().attempt) for job in jobs] == [(State.SUCCEEDED, 1)] * 2

@@ -1,4 +1,4 @@
-"""What is wrong with the app or the options is told at the start, once, with the status that a lone worker has."""
+"""An error in the app or the options is reported once at startup, with the exit status of an unsupervised worker."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(launch
 
 @pytest.mark.parametrize("named", ["no_such_module:app", ".\\\\workers.py", "shop:nothing", "shop:SHOP_URL", ""])
 @pytest.mark.full(unless="no_such|nothing")
-def test_an_app_that_is_not_there_is_wrong_usage(launcher: Launcher, named: str) -> None:
+def test_a_missing_app_is_a_usage_error(launcher: Launcher, named: str) -> None:
     parent = launcher.start("--processes", "2", app=named)
     assert parent.wait() == 2
     assert "Traceback" not in parent.log
@@ -33,7 +33,7 @@ def test_an_app_that_is_not_there_is_wrong_usage(launcher: Launcher, named: str)
 
 
 @pytest.mark.parametrize(
-    ("options", "status", "said"),
+    ("options", "status", "message"),
     [
         (("--processes", "0"), 2, "--processes"),
         (("--max-memory", "much"), 2, "is not a memory size"),
@@ -43,16 +43,16 @@ def test_an_app_that_is_not_there_is_wrong_usage(launcher: Launcher, named: str)
         (("--processes", "2", "--queues", ","), 1, "queues=[]"),
     ],
 )
-def test_a_setting_that_cannot_be_right_is_reported_in_a_line(
-    launcher: Launcher, options: tuple[str, ...], status: int, said: str
+def test_an_invalid_setting_is_reported_in_one_line(
+    launcher: Launcher, options: tuple[str, ...], status: int, message: str
 ) -> None:
     parent = launcher.start(*options)
     assert parent.wait() == status
-    assert parent.log.count(said) == 1
+    assert parent.log.count(message) == 1
     assert "Traceback" not in parent.log
 
 
-def test_closed_standard_streams_are_no_trouble(launcher: Launcher, app: Rota) -> None:
+def test_a_supervisor_works_with_closed_standard_streams(launcher: Launcher, app: Rota) -> None:
     parent = launcher.start("--processes", "2", before=("sh", "-c", 'exec "$@" 0<&- 1>&- 2>&-', "sh"))
     launcher.working(2)
     assert app.named("quick").enqueue().wait(60).status is State.SUCCEEDED
@@ -73,10 +73,10 @@ def test_processes_that_start_on_a_full_server_wait_for_it(tmp_path: Path) -> No
                     while True:
                         crowd.enter_context(server.connect())
                 parent = launcher.start("--processes", "4", "--concurrency", "20")
-                parent.said("the store is unavailable", times=8)
+                parent.wait_for_log("the store is unavailable", times=8)
                 children = [process.pid for process in parent.processes()]
             assert sorted(launcher.working(4)) == sorted(children)
-            assert sum(" rota: " in said for said in server.backends().values()) <= 20
+            assert sum(" rota: " in activity for activity in server.backends().values()) <= 20
             assert parent.stopped() == 0
     finally:
         server.close()

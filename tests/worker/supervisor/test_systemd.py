@@ -1,4 +1,4 @@
-"""What a service manager hears, over a real socket of the kind that it listens on."""
+"""The notifications that a service manager receives, over a real socket."""
 
 from __future__ import annotations
 
@@ -27,18 +27,18 @@ class Manager:
         self._socket = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
         self._socket.bind(address.replace("@", "\0", 1))
         self._socket.setblocking(False)
-        self._heard: list[str] = []
+        self._received: list[str] = []
 
     @property
-    def heard(self) -> list[str]:
+    def received(self) -> list[str]:
         """Every message so far."""
         with suppress(BlockingIOError):
             while True:
-                self._heard.append(self._socket.recv(4096).decode())
-        return self._heard
+                self._received.append(self._socket.recv(4096).decode())
+        return self._received
 
-    def hears(self, beginning: str, times: int = 1) -> None:
-        eventually(lambda: sum(message.startswith(beginning) for message in self.heard) >= times)
+    def wait_for(self, beginning: str, times: int = 1) -> None:
+        eventually(lambda: sum(message.startswith(beginning) for message in self.received) >= times)
 
     def close(self) -> None:
         self._socket.close()
@@ -52,41 +52,39 @@ def manager(request: pytest.FixtureRequest) -> Iterator[Manager]:
         manager.close()
 
 
-def test_a_supervisor_reports_that_it_is_ready_well_restarting_and_stopping(
-    launcher: Launcher, app: Rota, manager: Manager
-) -> None:
+def test_a_supervisor_sends_ready_watchdog_reloading_and_stopping(launcher: Launcher, app: Rota, manager: Manager) -> None:
     parent = launcher.start("--processes", "2", NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="2000000")
-    manager.hears("READY=1\nSTATUS=2 workers")
+    manager.wait_for("READY=1\nSTATUS=2 workers")
     assert len(parent.processes()) == 2
-    manager.hears("WATCHDOG=1", times=2)
+    manager.wait_for("WATCHDOG=1", times=2)
     launcher.working(2)
     parent.send(signal.SIGHUP)
-    manager.hears("RELOADING=1\nMONOTONIC_USEC=")
-    manager.hears("READY=1", times=2)
-    parent.said("rolling restart: done")
+    manager.wait_for("RELOADING=1\nMONOTONIC_USEC=")
+    manager.wait_for("READY=1", times=2)
+    parent.wait_for_log("rolling restart: done")
     (launcher.folder / "shop.py").write_text("this is no Python")
     parent.send(signal.SIGHUP)
-    manager.hears("READY=1\nSTATUS=rolling restart failed: a new worker did not start")
+    manager.wait_for("READY=1\nSTATUS=rolling restart failed: a new worker did not start")
     assert parent.stopped() == 0
-    told = [message for message in manager.heard if message != "WATCHDOG=1"]
-    assert told[-1] == "STOPPING=1\nSTATUS=waiting for running jobs"
+    messages = [message for message in manager.received if message != "WATCHDOG=1"]
+    assert messages[-1] == "STOPPING=1\nSTATUS=waiting for running jobs"
 
 
-def test_it_is_not_ready_while_a_process_cannot_load_the_app(launcher: Launcher, manager: Manager, tmp_path: Path) -> None:
+def test_ready_is_not_sent_while_a_process_cannot_load_the_app(launcher: Launcher, manager: Manager, tmp_path: Path) -> None:
     (tmp_path / "broken.py").write_text("import no_such_dependency\n")
     parent = launcher.start("--processes", "2", app="broken:app", NOTIFY_SOCKET=manager.address)
     assert parent.wait() == 1
-    assert not any(message.startswith("READY") for message in manager.heard)
+    assert not any(message.startswith("READY") for message in manager.received)
 
 
-def test_a_worker_without_a_supervisor_reports_the_same(launcher: Launcher, app: Rota, manager: Manager) -> None:
+def test_an_unsupervised_worker_sends_ready_watchdog_and_stopping(launcher: Launcher, app: Rota, manager: Manager) -> None:
     worker = launcher.start(NOTIFY_SOCKET=manager.address, WATCHDOG_USEC="1000000")
-    manager.hears("READY=1")
-    manager.hears("STATUS=working")
-    manager.hears("WATCHDOG=1", times=2)
+    manager.wait_for("READY=1")
+    manager.wait_for("STATUS=working")
+    manager.wait_for("WATCHDOG=1", times=2)
     assert worker.processes() == []
     assert worker.stopped() == 0
-    assert "STOPPING=1\nSTATUS=waiting for running jobs" in manager.heard
+    assert "STOPPING=1\nSTATUS=waiting for running jobs" in manager.received
 
 
 @pytest.mark.parametrize("manager", ["file", "abstract"], indirect=True)
@@ -98,10 +96,10 @@ def test_a_watchdog_that_is_meant_for_another_process_is_not_fed(monkeypatch: py
     assert notifier.feed_every == float("inf")
     notifier.status("well")
     notifier.status("well")
-    assert manager.heard == ["STATUS=well"]
+    assert manager.received == ["STATUS=well"]
 
 
-def test_nobody_listening_is_no_trouble(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_missing_notify_socket_is_ignored(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv("NOTIFY_SOCKET", "/nowhere/at/all")
     Notifier().ready("well")
     monkeypatch.delenv("NOTIFY_SOCKET")

@@ -21,7 +21,7 @@ def test_forked_children_can_be_terminated_and_can_log(launcher: Launcher, app: 
     for name in ("terminate", "terminate_isolated"):
         assert app.named(name).enqueue().wait(60).result() == [-signal.SIGTERM] * 10
     app.named("log_in_child").enqueue()
-    worker.said("from the child")
+    worker.wait_for_log("from the child")
     assert worker.stopped() == 0
 
 

@@ -84,7 +84,9 @@ CASES = [(transition, state) for transition in ACTIONS for state in STATES]
 
 class Changing:
     @pytest.mark.parametrize(("transition", "before"), CASES)
-    def test_every_move_does_what_the_table_says(self, store: Store, transition: Transition, before: State) -> None:
+    def test_every_transition_matches_the_table_of_transitions(
+        self, store: Store, transition: Transition, before: State
+    ) -> None:
         worker = join(store)
         job = job_in(store, before, worker)
         kept, attempts = row(store, job.id), store.attempts(job.id)
@@ -100,7 +102,7 @@ class Changing:
 
     @pytest.mark.parametrize("transition", [Transition.CANCEL, Transition.RETRY, Transition.DELETE])
     @pytest.mark.parametrize("before", STATES)
-    def test_a_change_tells_the_state_before_and_after(self, store: Store, transition: Transition, before: State) -> None:
+    def test_a_change_returns_the_states_before_and_after(self, store: Store, transition: Transition, before: State) -> None:
         job = job_in(store, before, join(store))
         changed = change(store, transition, job.id)
         assert changed == Changed(job.id, before, state(store, job.id))
@@ -113,12 +115,12 @@ class Changing:
         assert (kept.state, kept.finished_at, kept.attempt) == (State.CANCELLED, NOW + 5, 0)
         assert kept.reason
 
-    def test_a_running_job_is_asked_to_stop(self, store: Store) -> None:
+    def test_cancelling_a_running_job_requests_its_cancellation(self, store: Store) -> None:
         claimed = running(store, join(store))
         assert change(store, Transition.CANCEL, claimed.id) == Changed(claimed.id, State.RUNNING, State.RUNNING)
         assert (state(store, claimed.id), row(store, claimed.id).cancelling) == (State.RUNNING, True)
 
-    def test_a_retried_job_is_not_being_cancelled_any_more(self, store: Store) -> None:
+    def test_a_retry_clears_the_cancellation_request(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         change(store, Transition.CANCEL, claimed.id)
@@ -130,7 +132,7 @@ class Changing:
         assert state(store, claimed.id) == State.SCHEDULED
 
     @pytest.mark.parametrize("before", [State.SCHEDULED, State.SUCCEEDED, State.FAILED, State.CANCELLED])
-    def test_a_retried_job_is_due_now_with_its_attempts_before_it(self, store: Store, before: State) -> None:
+    def test_a_retried_job_is_due_now_with_its_attempts_reset(self, store: Store, before: State) -> None:
         worker = join(store)
         job = job_in(store, before, worker, args="[[1],{}]", priority=3, max_attempts=1, task="t")
         store.change(Transition.RETRY, [job.id], now=NOW + 5)
@@ -144,7 +146,7 @@ class Changing:
         assert (row(store, job.id).result, row(store, job.id).finished_at) == ('"second"', NOW + 6)
 
     @pytest.mark.parametrize("wait", [0, MINUTE], ids=["queued", "scheduled"])
-    def test_a_retry_of_a_job_that_waits_for_another_attempt_starts_them_afresh(self, store: Store, wait: int) -> None:
+    def test_a_retry_resets_the_attempts_of_a_job_that_waits_for_its_next_attempt(self, store: Store, wait: int) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=2)
         finish(store, worker, claimed, Again(BROKEN, wait))
@@ -153,7 +155,7 @@ class Changing:
         (again,) = claim(store, worker)
         assert (again.claim, again.attempt, again.max_attempts) == (2, 1, 2)
 
-    def test_a_retry_keeps_the_attempts_that_were_remembered(self, store: Store) -> None:
+    def test_a_retry_keeps_the_recorded_attempts(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=1)
         finish(store, worker, claimed, OUTCOMES["failed"])
@@ -171,16 +173,18 @@ class Changing:
             finish(store, worker, claimed, OUTCOMES["failed"])
             assert change(store, Transition.RETRY, id).after is State.QUEUED
 
-    def test_a_deleted_job_leaves_nothing(self, store: Store) -> None:
+    def test_a_deleted_job_leaves_no_row_attempts_or_counts(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, OUTCOMES["failed"])
-        assert change(store, Transition.DELETE, claimed.id) == Changed(claimed.id, State.FAILED, None)
+        assert change(store, Transition.DELETE, claimed.id) == Changed(claimed.id, before=State.FAILED, after=None)
         assert (everything(store), store.attempts(claimed.id), store.counts()) == ([], [], [])
-        assert change(store, Transition.DELETE, claimed.id) == Changed(claimed.id, None, None)
+        assert change(store, Transition.DELETE, claimed.id) == Changed(claimed.id, before=None, after=None)
 
     @pytest.mark.parametrize("transition", [Transition.CANCEL, Transition.RETRY, Transition.DELETE])
-    def test_answers_come_in_the_order_asked_and_unknown_jobs_are_told(self, store: Store, transition: Transition) -> None:
+    def test_a_change_returns_results_in_the_order_of_the_ids_including_unknown_jobs(
+        self, store: Store, transition: Transition
+    ) -> None:
         worker = join(store)
         wanted = (State.FAILED, State.RUNNING, State.SUCCEEDED, State.SCHEDULED, State.QUEUED)
         jobs = {job_in(store, before, worker).id: before for before in wanted}
@@ -204,10 +208,10 @@ class Changing:
         assert {each.before for each in changed if each.after != each.before} <= {State.FAILED, State.SCHEDULED}
         assert any(each.after != each.before for each in changed)
 
-    def test_changing_nothing_is_fine(self, store: Store) -> None:
+    def test_a_change_of_no_jobs_returns_an_empty_list(self, store: Store) -> None:
         assert store.change(Transition.CANCEL, [], now=NOW) == []
 
-    def test_other_jobs_are_left_alone(self, store: Store) -> None:
+    def test_a_change_leaves_other_jobs_unchanged(self, store: Store) -> None:
         worker = join(store)
         others = [job_in(store, before, worker).id for before in CLAIMED_FIRST]
         before = sorted(store.get(others), key=lambda kept: kept.id)

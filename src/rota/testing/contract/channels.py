@@ -9,7 +9,7 @@ from rota.testing.contract.helpers import join, new, put, queued
 
 
 class Channels:
-    def test_a_line_claims_and_finishes(self, store: Store) -> None:
+    def test_a_channel_claims_and_finishes_jobs(self, store: Store) -> None:
         worker = join(store)
         jobs = [queued(store) for _ in range(3)]
         with open_channel(store) as channel:
@@ -25,7 +25,7 @@ class Channels:
             assert second.counted == set(jobs[:2])
             assert [job.id for job in second.claimed] == jobs[2:]
 
-    def test_as_many_turns_as_it_says_may_be_under_way(self, store: Store) -> None:
+    def test_a_channel_takes_as_many_requests_in_flight_as_it_declares(self, store: Store) -> None:
         worker = join(store)
         jobs = [queued(store) for _ in range(4)]
         with open_channel(store) as channel:
@@ -35,12 +35,12 @@ class Channels:
             assert claimed == jobs[: channel.ahead]
             assert channel.answered() is None
 
-    def test_a_turn_with_nothing_in_it_isanswered(self, store: Store) -> None:
+    def test_an_empty_request_gets_a_reply(self, store: Store) -> None:
         with open_channel(store) as channel:
             channel.post(join(store), [])
             assert next_result(channel).claimed == []
 
-    def test_a_large_turn_goes_both_ways(self, store: Store) -> None:
+    def test_a_channel_carries_megabytes_of_arguments_and_results(self, store: Store) -> None:
         worker = join(store)
         payload = '{"a":"%s"}' % ("x" * 1_000_000)
         put(store, *(new(args=payload) for _ in range(8)))
@@ -51,7 +51,7 @@ class Channels:
             channel.post(worker, [Completion(job.id, job.claim, Succeeded(payload)) for job in claimed])
             assert len(next_result(channel).counted) == 8
 
-    def test_a_claim_that_begins_behind_the_last_one_takes_what_comes_next(self, store: Store) -> None:
+    def test_a_claim_that_resumes_behind_a_job_keeps_the_claim_order(self, store: Store) -> None:
         worker = join(store)
         first = [queued(store, priority=5) for _ in range(3)]
         low = queued(store, priority=-1)

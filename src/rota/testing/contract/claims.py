@@ -60,7 +60,7 @@ class Claiming:
         put(store, *(new() for _ in range(5)))
         assert [len(claim(store, worker, limit)) for limit in (0, 2, 1, 100, 100)] == [0, 2, 1, 2, 0]
 
-    def test_many_queues_are_asked_for_at_once(self, store: Store) -> None:
+    def test_one_claim_takes_jobs_from_hundreds_of_queues(self, store: Store) -> None:
         names = [f"queue {n}" for n in range(200)]
         jobs = [new(queue=name, priority=n % 5) for n, name in enumerate(names)]
         put(store, *jobs)
@@ -101,14 +101,14 @@ class Claiming:
         assert claim(store, rescued) == []
         assert (state(store, id), row(store, id).claim) == (State.QUEUED, 0)
 
-    def test_an_unknown_worker_claims_nothing_with_its_finishes_either(self, store: Store) -> None:
+    def test_an_unknown_worker_claims_nothing_through_finish(self, store: Store) -> None:
         id = queued(store)
         stranger = new_id()
         result = store.finish(stranger, [], ClaimRequest(stranger, ("default",), 10), now=NOW)
         assert (result.claimed, state(store, id)) == ([], State.QUEUED)
 
     @pytest.mark.parametrize("outcome", ["again", "snoozed", "released"])
-    def test_every_claim_is_counted_and_only_attempts_that_count_are(self, store: Store, outcome: str) -> None:
+    def test_every_claim_is_counted_but_a_snooze_or_release_uses_no_attempt(self, store: Store, outcome: str) -> None:
         worker = join(store)
         claimed = running(store, worker)
         for number in (2, 3, 4):
@@ -124,9 +124,9 @@ class Claiming:
     def test_a_job_that_is_not_due_is_never_claimed(self, store: Store) -> None:
         worker = join(store)
         id = queued(store, delay=SECOND, priority=100)
-        assert store.promote(10, now=NOW + SECOND - 1) == Promoted(0, 1)
+        assert store.promote(10, now=NOW + SECOND - 1) == Promoted(count=0, next_in=1)
         assert claim(store, worker, now=NOW + SECOND - 1) == []
-        assert store.promote(10, now=NOW + SECOND) == Promoted(1, None)
+        assert store.promote(10, now=NOW + SECOND) == Promoted(count=1, next_in=None)
         assert ids(claim(store, worker, now=NOW + SECOND)) == [id]
 
     def test_a_claim_does_not_look_at_jobs_that_were_not_promoted(self, store: Store) -> None:
@@ -134,15 +134,15 @@ class Claiming:
         assert claim(store, join(store), now=NOW + MINUTE) == []
         assert state(store, id) == State.SCHEDULED
 
-    def test_promotion_takes_the_earliest_first_up_to_its_limit_and_tells_when_the_next_is_due(self, store: Store) -> None:
+    def test_promotion_takes_the_earliest_jobs_up_to_its_limit_and_returns_when_the_next_is_due(self, store: Store) -> None:
         late, early, middle = (queued(store, delay=delay, priority=delay) for delay in (30 * SECOND, 10 * SECOND, 20 * SECOND))
-        assert store.promote(10, now=NOW) == Promoted(0, 10 * SECOND)
-        assert store.promote(1, now=NOW + MINUTE) == Promoted(1, 0)
+        assert store.promote(10, now=NOW) == Promoted(count=0, next_in=10 * SECOND)
+        assert store.promote(1, now=NOW + MINUTE) == Promoted(count=1, next_in=0)
         assert [state(store, id) for id in (early, middle, late)] == ["queued", "scheduled", "scheduled"]
-        assert store.promote(10, now=NOW + 20 * SECOND) == Promoted(1, 10 * SECOND)
+        assert store.promote(10, now=NOW + 20 * SECOND) == Promoted(count=1, next_in=10 * SECOND)
         assert [state(store, id) for id in (early, middle, late)] == ["queued", "queued", "scheduled"]
-        assert store.promote(10, now=NOW + 30 * SECOND) == Promoted(1, None)
-        assert store.promote(10, now=NOW + MINUTE) == Promoted(0, None)
+        assert store.promote(10, now=NOW + 30 * SECOND) == Promoted(count=1, next_in=None)
+        assert store.promote(10, now=NOW + MINUTE) == Promoted(count=0, next_in=None)
 
     def test_promotion_does_not_change_when_a_job_was_due(self, store: Store) -> None:
         jobs = [new(delay=delay) for delay in (30, 20, 10)]
@@ -151,20 +151,20 @@ class Claiming:
         assert ids(claim(store, join(store), now=NOW + MINUTE)) == [job.id for job in jobs[::-1]]
         assert [row(store, job.id).due for job in jobs] == [NOW + 30, NOW + 20, NOW + 10]
 
-    def test_promotion_with_nothing_scheduled_has_nothing_next(self, store: Store) -> None:
+    def test_promotion_with_nothing_scheduled_returns_no_next_due_time(self, store: Store) -> None:
         queued(store)
-        assert store.promote(10, now=NOW) == Promoted(0, None)
+        assert store.promote(10, now=NOW) == Promoted(count=0, next_in=None)
 
-    def test_an_attempt_to_come_is_promoted_like_any_other(self, store: Store) -> None:
+    def test_a_job_that_waits_for_its_next_attempt_is_promoted_when_due(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, OUTCOMES["again"])
-        assert store.promote(10, now=NOW) == Promoted(0, SECOND)
-        assert store.promote(10, now=NOW + SECOND) == Promoted(1, None)
+        assert store.promote(10, now=NOW) == Promoted(count=0, next_in=SECOND)
+        assert store.promote(10, now=NOW + SECOND) == Promoted(count=1, next_in=None)
 
     def test_a_cancelled_job_is_not_claimed(self, store: Store) -> None:
         worker = join(store)
         change(store, Transition.CANCEL, queued(store))
         change(store, Transition.CANCEL, queued(store, delay=SECOND))
-        assert store.promote(10, now=NOW + MINUTE) == Promoted(0, None)
+        assert store.promote(10, now=NOW + MINUTE) == Promoted(count=0, next_in=None)
         assert claim(store, worker, now=NOW + MINUTE) == []

@@ -20,12 +20,12 @@ class ContextPropagation:
         assert {job.id: job.context for job in claimed} == {job.id: job.context for job in jobs}
 
     @pytest.mark.parametrize("many", [1, 2, 300], ids=["alone", "with another", "with many"])
-    def test_a_context_comes_back_as_it_went_in(self, store: Store, many: int) -> None:
+    def test_a_claim_returns_the_context_unchanged(self, store: Store, many: int) -> None:
         put(store, *(new(context=CONTEXT) for _ in range(many)))
         assert {job.context for job in claim(store, join(store), limit=many)} == {CONTEXT}
 
     @pytest.mark.parametrize("there", [each for each in State if each is not State.HELD])
-    def test_who_looks_at_a_job_sees_its_context(self, store: Store, there: State) -> None:
+    def test_get_find_and_latest_return_the_context(self, store: Store, there: State) -> None:
         job = job_in(store, there, join(store), context=CONTEXT, key="k")
         assert row(store, job.id).context == CONTEXT
         for key in (None, "k"):
@@ -34,7 +34,7 @@ class ContextPropagation:
             assert [found.context for found in store.latest(there, 10)] == [CONTEXT]
 
     @pytest.mark.parametrize("outcome", ["again", "snoozed", "released"])
-    def test_a_context_stays_with_a_job_that_waits_again(self, store: Store, outcome: str) -> None:
+    def test_a_requeued_job_keeps_its_context(self, store: Store, outcome: str) -> None:
         worker = join(store)
         put(store, new(context=CONTEXT))
         (first,) = claim(store, worker)
@@ -44,7 +44,7 @@ class ContextPropagation:
         assert (second.context, second.claim) == (CONTEXT, 2)
 
     @pytest.mark.parametrize("scenario", ["succeeded", "failed", "cancelled", "cancelled while waiting", "lost"])
-    def test_a_context_stays_with_a_job_that_is_retried_by_hand(self, store: Store, scenario: str) -> None:
+    def test_a_manually_retried_job_keeps_its_context(self, store: Store, scenario: str) -> None:
         worker = join(store)
         job = new(context=CONTEXT, max_attempts=1)
         put(store, job)
@@ -63,7 +63,7 @@ class ContextPropagation:
         assert state(store, job.id) is State.QUEUED
         assert [each.context for each in claim(store, worker)] == [CONTEXT]
 
-    def test_a_cancel_that_is_met_at_the_end_of_an_attempt_keeps_the_context(self, store: Store) -> None:
+    def test_a_job_that_is_cancelled_at_the_end_of_its_attempt_keeps_its_context(self, store: Store) -> None:
         worker = join(store)
         put(store, new(context=CONTEXT))
         (first,) = claim(store, worker)

@@ -56,7 +56,9 @@ def edited(store: Store, id: str, now: Micros = NOW, **fields: object) -> Change
 class Editing:
     @pytest.mark.parametrize("before", STATES)
     @pytest.mark.parametrize("edit", [ALL, Edit(delay=0)], ids=["all", "now"])
-    def test_a_job_is_edited_in_the_states_that_the_table_names(self, store: Store, before: State, edit: Edit) -> None:
+    def test_a_job_is_edited_only_in_the_states_that_the_table_of_transitions_allows(
+        self, store: Store, before: State, edit: Edit
+    ) -> None:
         made = job_in(store, before, join(store))
         kept = row(store, made.id)
         (changed,) = store.edit(edit, [made.id], now=NOW)
@@ -67,7 +69,7 @@ class Editing:
         else:
             assert row(store, made.id) == kept
 
-    def test_what_is_not_named_stays_as_it_is(self, store: Store) -> None:
+    def test_an_edit_keeps_the_fields_that_it_does_not_set(self, store: Store) -> None:
         id = queued(store, priority=3, queue="mail", key="k", max_attempts=9, args="[[1],{}]", delay=MINUTE)
         was = row(store, id)
         edited(store, id, priority=-2)
@@ -90,7 +92,7 @@ class Editing:
         (claimed,) = claim(store, worker, queues=["other"])
         assert (claimed.id, claimed.queue) == (id, "other")
 
-    def test_a_later_moment_makes_a_queued_job_scheduled(self, store: Store) -> None:
+    def test_an_edit_to_a_later_time_makes_a_queued_job_scheduled(self, store: Store) -> None:
         worker, id = join(store), queued(store)
         assert edited(store, id, run_at=LATER).after is State.SCHEDULED
         assert (claim(store, worker), row(store, id).due) == ([], LATER)
@@ -98,18 +100,18 @@ class Editing:
         assert store.promote(10, now=LATER).count == 1
         assert ids(claim(store, worker, now=LATER)) == [id]
 
-    def test_now_makes_a_scheduled_job_queued(self, store: Store) -> None:
+    def test_an_edit_with_no_delay_makes_a_scheduled_job_queued(self, store: Store) -> None:
         id = queued(store, delay=10 * MINUTE)
         assert edited(store, id, now=NOW + 5, delay=0) == Changed(id, State.SCHEDULED, State.QUEUED)
         assert row(store, id).due == NOW + 5
         assert ids(claim(store, join(store))) == [id]
 
-    def test_a_moment_that_is_past_is_kept_as_when_it_was_due(self, store: Store) -> None:
+    def test_an_edit_to_a_past_time_sets_that_due_time(self, store: Store) -> None:
         id = queued(store)
         assert edited(store, id, run_at=NOW - MINUTE).after is State.QUEUED
         assert row(store, id).due == NOW - MINUTE
 
-    def test_a_delay_counts_from_now(self, store: Store) -> None:
+    def test_the_delay_of_an_edit_counts_from_the_edit(self, store: Store) -> None:
         id = queued(store)
         edited(store, id, now=NOW + 5, delay=MINUTE)
         assert (row(store, id).due, state(store, id)) == (NOW + 5 + MINUTE, State.SCHEDULED)
@@ -127,13 +129,13 @@ class Editing:
 
     def test_the_expiry_of_a_postponed_follower_or_item_moves_too(self, store: Store) -> None:
         store = having(store, "workflows")
-        after = (Dependency(queued(store), True),)
+        after = (Dependency(queued(store), strict=True),)
         followers = [queued(store, after=after, delay=delay, expires=MINUTE) for delay in (0, MINUTE)]
-        item = queued(store, context=with_group(None, Group("f" * 32, 9, 500)), delay=500, expires=MINUTE)
+        item = queued(store, context=with_group(None, Group("f" * 32, size=9, wait=500)), delay=500, expires=MINUTE)
         store.edit(Edit(run_at=LATER), [*followers, item], NOW)
         assert [row(store, id).expires_at for id in (*followers, item)] == [LATER + MINUTE] * 2 + [LATER + 500 + MINUTE]
 
-    def test_new_arguments_come_with_their_keys(self, store: Store) -> None:
+    def test_set_arguments_replaces_the_unique_key_and_the_fairness_key(self, store: Store) -> None:
         id = job_in(store, State.FAILED, join(store), args="{}", key="old").id
         assert store.set_arguments(id, "{}", "[]", "new", "acme")
         assert (found(store, key="old"), found(store, key="new")) == ([], [id])
@@ -141,14 +143,14 @@ class Editing:
         assert [each.existed for each in store.insert([new(key="old"), new(key="new")], NOW)] == [False, True]
         assert row(store, id).fair == "acme"
 
-    def test_by_the_stores_own_clock_now_is_now(self, store: Store) -> None:
+    def test_an_edit_without_now_uses_the_stores_clock(self, store: Store) -> None:
         id = queued(store, delay=1_000_000 * MINUTE)
         (changed,) = store.edit(Edit(delay=0), [id])
         assert changed.after is State.QUEUED
         (changed,) = store.edit(Edit(delay=MINUTE), [id])
         assert changed.after is State.SCHEDULED
 
-    def test_a_job_that_waits_for_its_next_attempt_keeps_those_it_had(self, store: Store) -> None:
+    def test_an_edit_keeps_the_attempt_count_and_the_reason_of_a_retrying_job(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, Again(BROKEN, MINUTE))
@@ -157,7 +159,7 @@ class Editing:
         (again,) = claim(store, worker)
         assert (again.claim, again.attempt) == (2, 2)
 
-    def test_many_are_edited_together_and_unknown_ones_are_told(self, store: Store) -> None:
+    def test_an_edit_returns_results_in_the_order_of_the_ids_including_unknown_jobs(self, store: Store) -> None:
         worker = join(store)
         done, unknown = job_in(store, State.SUCCEEDED, worker).id, new().id
         waiting = [queued(store), queued(store, delay=MINUTE)]
@@ -165,7 +167,7 @@ class Editing:
         assert changed == [
             Changed(waiting[1], State.SCHEDULED, State.SCHEDULED),
             Changed(done, State.SUCCEEDED, State.SUCCEEDED),
-            Changed(unknown, None, None),
+            Changed(unknown, before=None, after=None),
             Changed(waiting[0], State.QUEUED, State.QUEUED),
         ]
         assert set(found(store, queue="other")) == set(waiting)
@@ -175,7 +177,7 @@ class Editing:
         store.edit(Edit(queue="other"), [due, later], NOW, [State.SCHEDULED])
         assert found(store, queue="other") == [later]
 
-    def test_editing_nothing_is_fine(self, store: Store) -> None:
+    def test_an_edit_of_no_jobs_returns_an_empty_list(self, store: Store) -> None:
         assert store.edit(ALL, [], now=NOW) == []
 
     def test_an_edit_leaves_other_jobs_alone(self, store: Store) -> None:
@@ -184,9 +186,9 @@ class Editing:
         edited(store, id, priority=1, queue="other", delay=MINUTE)
         assert row(store, other) == kept
 
-    def test_an_edit_that_makes_a_job_due_rings_a_worker_that_rests(self, store: Store) -> None:
+    def test_an_edit_that_makes_a_job_due_wakes_an_idle_worker(self, store: Store) -> None:
         id = queued(store, delay=10 * MINUTE)
-        store.set_idle(join(store), True)
+        store.set_idle(join(store), asleep=True)
         with sleeper_on(store) as sleeper, clone_of(store) as other:
             edited(other, id, delay=0)
             assert sleeper.notified(SOON)
@@ -194,7 +196,7 @@ class Editing:
 
 @needs("limits")
 class EditingHeld:
-    def test_a_held_job_is_queued_and_held_again_while_there_is_no_room(self, store: Store) -> None:
+    def test_an_edited_held_job_is_queued_and_held_again_while_its_limit_is_full(self, store: Store) -> None:
         worker, [first, second, _] = _one_runs(store)
         assert edited(store, second, priority=5) == Changed(second, State.HELD, State.QUEUED)
         assert admit_all(store, worker, ONE) == []
@@ -202,20 +204,20 @@ class EditingHeld:
         assert (kept.state, kept.priority, kept.held_by) == (State.HELD, 5, (MAIL, ""))
         assert (state(store, first), running_and_held(store, MAIL)) == (State.RUNNING, (1, 2))
 
-    def test_a_held_job_with_a_new_priority_is_let_in_before_others(self, store: Store) -> None:
+    def test_a_held_job_with_a_raised_priority_is_admitted_first(self, store: Store) -> None:
         worker, [first, _, third] = _one_runs(store)
         edited(store, third, priority=1)
         _ended(store, worker, first)
         assert ids(admit_all(store, worker, ONE)) == [third]
 
-    def test_a_held_job_that_is_put_off_lets_others_in(self, store: Store) -> None:
+    def test_a_postponed_held_job_does_not_block_other_held_jobs(self, store: Store) -> None:
         worker, [first, second, third] = _one_runs(store)
         assert edited(store, second, delay=MINUTE).after is State.SCHEDULED
         assert row(store, second).held_by is None
         _ended(store, worker, first)
         assert ids(admit_all(store, worker, ONE)) == [third]
 
-    def test_a_job_that_a_room_let_go_leaves_it_to_others_when_it_is_moved_away(self, store: Store) -> None:
+    def test_a_job_that_a_limit_released_leaves_the_permit_to_others_when_it_moves_to_another_queue(self, store: Store) -> None:
         worker, [first, second, third] = _one_runs(store)
         _ended(store, worker, first)
         admit(store, worker, ONE, queues=())  # requeues the first held job without claiming it

@@ -62,8 +62,8 @@ class Extremes:
         join(store, name=text, host=text, queues=[text], tasks=[text, "t"], version=text)
         (seen,) = store.workers()
         assert (seen.name, seen.host, seen.queues, seen.tasks, seen.version) == (text, text, [text], [text, "t"], text)
-        store.declare([TaskRow(text, text, 0, 5)])
-        assert store.declared(text) == TaskRow(text, text, 0, 5)
+        store.declare([TaskRow(text, queue=text, priority=0, max_attempts=5)])
+        assert store.declared(text) == TaskRow(text, queue=text, priority=0, max_attempts=5)
 
     def test_texts_that_differ_in_case_or_spaces_are_different(self, store: Store) -> None:
         jobs = [new(queue=name, key=name) for name in ("a", "A", "a ", " a", "á", "a\u0301")]
@@ -80,7 +80,7 @@ class Extremes:
         ],
         ids=["NUL", "NUL and half a pair", "an escaped backslash", "numbers and doubled names"],
     )
-    def test_arguments_are_kept_letter_by_letter(self, store: Store, args: str) -> None:
+    def test_arguments_progress_and_results_are_stored_verbatim(self, store: Store, args: str) -> None:
         worker = join(store)
         claimed = running(store, worker, args=args)
         assert claimed.args == args
@@ -106,7 +106,7 @@ class Extremes:
         assert store.attempts(three.id)[0].failure == Failure("E", "m", big)
 
     @pytest.mark.parametrize("number", [-2_000_000_000, -1, 2_000_000_000])
-    def test_priorities_reach_two_thousand_million_both_ways(self, store: Store, number: int) -> None:
+    def test_priorities_range_from_minus_to_plus_two_billion(self, store: Store, number: int) -> None:
         low, high = new(priority=min(number, 0)), new(priority=max(number, 0))
         put(store, low, high)
         claims = claim(store, join(store))

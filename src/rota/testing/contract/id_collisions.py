@@ -56,7 +56,7 @@ class IdCollisions:
         assert everything(store) == []
 
     @pytest.mark.parametrize("size", _SIZES)
-    def test_a_batch_sent_again_is_no_collision(self, store: Store, size: int) -> None:
+    def test_a_resent_batch_is_not_a_collision(self, store: Store, size: int) -> None:
         jobs = [new(args=f"[[{n}],{{}}]") for n in range(size)]
         put(store, *jobs)
         worker = join(store)
@@ -64,7 +64,7 @@ class IdCollisions:
         assert store.insert(jobs, now=NOW) == [Inserted(job.id) for job in jobs]
         assert sum(count.jobs for count in store.counts()) == size
 
-    def test_a_job_sent_again_after_an_edit_is_no_collision(self, store: Store) -> None:
+    def test_a_job_that_is_resent_after_an_edit_is_not_a_collision(self, store: Store) -> None:
         job = new(args=_LONG, context=f'{{"user":{_LONG}}}', key="k")
         put(store, job)
         store.edit(Edit(priority=5, queue="other", delay=MINUTE), [job.id], now=NOW)
@@ -73,7 +73,7 @@ class IdCollisions:
         assert everything(store) == [edited]
 
     @pytest.mark.parametrize("outcome", ["again", "succeeded"])
-    def test_a_job_sent_again_after_it_gave_up_its_key_is_no_collision(self, store: Store, outcome: str) -> None:
+    def test_a_job_that_is_resent_after_it_released_its_key_is_not_a_collision(self, store: Store, outcome: str) -> None:
         job, worker = new(key="k", key_waiting=True), join(store)
         put(store, job)
         finish(store, worker, claim(store, worker)[0], OUTCOMES[outcome])

@@ -30,7 +30,7 @@ from rota.testing.contract.helpers import (
 
 
 class Inserting:
-    def test_a_job_comes_back_as_it_went_in(self, store: Store) -> None:
+    def test_an_inserted_job_is_read_back_unchanged(self, store: Store) -> None:
         job = new(task="shop.send", queue="mail", args='[[1],{"a":2}]', priority=-3, max_attempts=9, key="k", delay=MINUTE)
         assert put(store, job) == [Inserted(job.id)]
         kept = row(store, job.id)
@@ -58,7 +58,7 @@ class Inserting:
         put(store, job)
         assert (row(store, job.id).due, row(store, job.id).state) == (due, expected)
 
-    def test_answers_come_in_the_order_of_the_jobs(self, store: Store) -> None:
+    def test_an_insert_returns_results_in_the_order_of_the_jobs(self, store: Store) -> None:
         jobs = [new(priority=n % 3, key=f"k{n % 7}") for n in range(20)][::-1]
         holders: dict[str | None, str] = {}
         expected = []
@@ -67,7 +67,7 @@ class Inserting:
             expected.append(Inserted(holders.setdefault(job.key, job.id), existed))
         assert put(store, *jobs) == expected
 
-    def test_inserting_nothing_is_fine(self, store: Store) -> None:
+    def test_an_insert_of_no_jobs_returns_an_empty_list(self, store: Store) -> None:
         assert store.insert([], now=NOW) == []
 
     def test_an_iterator_is_read_to_its_end_and_keeps_its_order(self, store: Store) -> None:
@@ -119,7 +119,7 @@ class Inserting:
         assert len(everything(store)) == 2
         assert len(claim(store, worker)) == 1
 
-    def test_a_batch_of_like_jobs_sent_again_brings_back_none_that_finished(self, store: Store) -> None:
+    def test_a_resent_batch_of_similar_jobs_requeues_none_that_finished(self, store: Store) -> None:
         worker = join(store)
         jobs = [new() for _ in range(3)]
         put(store, *jobs)
@@ -128,7 +128,7 @@ class Inserting:
         assert put(store, *jobs) == [Inserted(job.id) for job in jobs]
         assert claim(store, worker) == []
 
-    def test_an_insert_sent_again_does_not_touch_the_job_that_holds_the_key_by_now(self, store: Store) -> None:
+    def test_a_resent_insert_leaves_the_new_holder_of_its_key_unchanged(self, store: Store) -> None:
         job = new(key="k")
         put(store, job)
         change(store, Transition.CANCEL, job.id)
@@ -145,7 +145,7 @@ class Inserting:
         assert put(store, again, fresh) == [Inserted(old.id), Inserted(fresh.id)]
         assert (state(store, old.id), state(store, fresh.id)) == (State.RUNNING, State.QUEUED)
 
-    def test_it_tells_how_its_queries_are_put_to_connections_of_others_or_refuses(self, store: Store) -> None:
+    def test_a_store_has_a_dialect_for_the_users_connections_or_raises_not_supported(self, store: Store) -> None:
         try:
             dialect = store.dialect()
         except NotSupported:

@@ -31,7 +31,7 @@ EXPIRY = NOW + LEASE
 
 
 class Leases:
-    def test_a_heartbeat_renews_the_lease_by_the_workers_own_length(self, store: Store) -> None:
+    def test_a_heartbeat_renews_the_lease_by_the_workers_lease_duration(self, store: Store) -> None:
         quick, slow = join(store, lease=SECOND), join(store, lease=MINUTE, now=NOW + 1)
         assert store.heartbeat(quick, [], now=NOW + 900_000) == HeartbeatResult(alive=True)
         assert [(seen.id, seen.lease_until) for seen in store.workers()] == [
@@ -39,7 +39,7 @@ class Leases:
             (slow, NOW + 1 + MINUTE),
         ]
 
-    def test_a_job_is_kept_for_as_long_as_its_worker_beats(self, store: Store) -> None:
+    def test_a_job_is_not_rescued_while_its_worker_sends_heartbeats(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         for step in range(1, 20):
@@ -55,7 +55,7 @@ class Leases:
         assert store.rescue(10, now=EXPIRY + LEASE - 2).lost == []
         assert state(store, claimed.id) == State.RUNNING
 
-    def test_a_heartbeat_that_comes_late_revives_a_worker_that_was_not_reaped(self, store: Store) -> None:
+    def test_a_late_heartbeat_renews_the_lease_of_a_worker_that_was_not_removed_yet(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         assert store.heartbeat(worker, [Report(claimed.id, 1)], now=EXPIRY + MINUTE) == HeartbeatResult(alive=True)
@@ -69,7 +69,7 @@ class Leases:
         store.heartbeat(worker, [Report(one.id, 1), Report(two.id, 1, "[5,10]")], now=NOW)
         assert (row(store, one.id).progress, row(store, two.id).progress) == ("[1,10]", "[5,10]")
 
-    def test_a_heartbeat_tells_which_jobs_someone_asked_to_cancel(self, store: Store) -> None:
+    def test_a_heartbeat_returns_the_jobs_whose_cancellation_was_requested(self, store: Store) -> None:
         worker = join(store)
         going, cancelled = running(store, worker), running(store, worker)
         change(store, Transition.CANCEL, cancelled.id)
@@ -79,7 +79,7 @@ class Leases:
         assert row(store, cancelled.id).cancelling
         assert not row(store, going.id).cancelling
 
-    def test_a_heartbeat_tells_which_jobs_are_no_longer_the_workers(self, store: Store) -> None:
+    def test_a_heartbeat_returns_the_jobs_that_the_worker_no_longer_holds(self, store: Store) -> None:
         worker, other = join(store), join(store)
         mine = running(store, worker)
         theirs = running(store, other)
@@ -90,7 +90,9 @@ class Leases:
         assert heartbeat == HeartbeatResult(alive=True, lost=frozenset({theirs.id, waiting, unknown, done}))
         assert [each.progress for each in store.get([theirs.id, waiting, done])] == [None] * 3
 
-    def test_a_heartbeat_tells_a_claim_that_the_worker_itself_claimed_anew(self, store: Store) -> None:
+    def test_a_heartbeat_returns_a_stale_claim_as_lost_although_the_same_worker_claimed_the_job_again(
+        self, store: Store
+    ) -> None:
         worker = join(store)
         first = running(store, worker)
         finish(store, worker, first, OUTCOMES["released"])
@@ -99,8 +101,8 @@ class Leases:
         assert store.heartbeat(worker, [Report(first.id, second.claim)], now=NOW).lost == frozenset()
         assert row(store, first.id).progress is None
 
-    @pytest.mark.parametrize("scenario", ["never joined", "left", "reaped"])
-    def test_a_heartbeat_brings_no_forgotten_worker_back(self, store: Store, scenario: str) -> None:
+    @pytest.mark.parametrize("scenario", ["never joined", "left", "removed by a rescue"])
+    def test_a_heartbeat_does_not_register_an_unknown_worker(self, store: Store, scenario: str) -> None:
         worker = new_id() if scenario == "never joined" else join(store)
         id = queued(store)
         claim(store, worker)
@@ -115,22 +117,27 @@ class Leases:
         worker = join(store)
         claimed = running(store, worker, max_attempts=2)
         rescued = store.rescue(10, now=EXPIRY)
-        assert rescued == RescueResult([Lost(claimed.id, "tests.task", "default", 1, worker, State.QUEUED, "w")], None)
+        assert rescued == RescueResult(
+            lost=[Lost(claimed.id, "tests.task", "default", attempt=1, worker=worker, state=State.QUEUED, name="w")],
+            next_in=None,
+        )
         back = row(store, claimed.id)
         assert (back.state, back.worker, back.claim, back.attempt) == (State.QUEUED, None, 1, 1)
         (again,) = claim(store, join(store, now=EXPIRY), now=EXPIRY)
         assert (again.id, again.claim, again.attempt) == (claimed.id, 2, 2)
 
-    def test_a_job_lost_on_its_last_attempt_fails_and_says_why(self, store: Store) -> None:
+    def test_a_job_lost_on_its_last_attempt_fails_with_the_reason_worker_lost(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=1)
         rescued = store.rescue(10, now=EXPIRY)
-        assert rescued.lost == [Lost(claimed.id, "tests.task", "default", 1, worker, State.FAILED, "w")]
+        assert rescued.lost == [
+            Lost(claimed.id, "tests.task", "default", attempt=1, worker=worker, state=State.FAILED, name="w")
+        ]
         failed = row(store, claimed.id)
         assert (failed.state, failed.finished_at, failed.attempt) == (State.FAILED, EXPIRY, 1)
         assert str(failed.reason).startswith("worker lost")
 
-    def test_excused_claims_do_not_bring_the_last_attempt_nearer(self, store: Store) -> None:
+    def test_released_claims_use_no_attempts_before_a_rescue(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=2)
         for _ in range(3):
@@ -138,7 +145,7 @@ class Leases:
             (claimed,) = claim(store, worker)
         assert [lost.state for lost in store.rescue(10, now=EXPIRY).lost] == [State.QUEUED]
 
-    def test_a_lost_job_that_someone_asked_to_cancel_is_cancelled(self, store: Store) -> None:
+    def test_a_lost_job_whose_cancellation_was_requested_is_cancelled(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         change(store, Transition.CANCEL, claimed.id)
@@ -146,7 +153,7 @@ class Leases:
         assert (row(store, claimed.id).state, row(store, claimed.id).finished_at) == (State.CANCELLED, EXPIRY)
 
     @pytest.mark.parametrize("max_attempts", [1, 5])
-    def test_a_lost_attempt_is_remembered(self, store: Store, max_attempts: int) -> None:
+    def test_a_lost_attempt_is_recorded(self, store: Store, max_attempts: int) -> None:
         worker = join(store)
         claimed = running(store, worker, max_attempts=max_attempts)
         store.rescue(10, now=EXPIRY)
@@ -157,28 +164,28 @@ class Leases:
         assert attempt.failure.type
         assert attempt.failure.message.startswith("worker lost")
 
-    def test_nothing_is_lost_while_its_workers_lease_lasts(self, store: Store) -> None:
+    def test_no_job_is_rescued_before_its_workers_lease_expires(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
-        assert store.rescue(10, now=EXPIRY - 1) == RescueResult([], 1)
+        assert store.rescue(10, now=EXPIRY - 1) == RescueResult(lost=[], next_in=1)
         assert state(store, claimed.id) == State.RUNNING
         assert len(store.rescue(10, now=EXPIRY).lost) == 1
 
-    def test_the_time_since_the_start_loses_nothing(self, store: Store) -> None:
+    def test_a_long_running_job_is_not_rescued_after_a_recent_heartbeat(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         store.heartbeat(worker, [Report(claimed.id, 1)], now=NOW + 1000 * LEASE)
         assert store.rescue(10, now=NOW + 1000 * LEASE).lost == []
 
-    def test_reaping_tells_how_long_until_the_next_lease_runs_out(self, store: Store) -> None:
-        assert store.rescue(10, now=NOW) == RescueResult([], None)
+    def test_a_rescue_returns_the_time_until_the_next_lease_expires(self, store: Store) -> None:
+        assert store.rescue(10, now=NOW) == RescueResult(lost=[], next_in=None)
         join(store, lease=MINUTE)
         join(store, lease=SECOND)
-        assert store.rescue(10, now=NOW) == RescueResult([], SECOND)
-        assert store.rescue(10, now=NOW + SECOND) == RescueResult([], MINUTE - SECOND)
-        assert store.rescue(10, now=NOW + MINUTE) == RescueResult([], None)
+        assert store.rescue(10, now=NOW) == RescueResult(lost=[], next_in=SECOND)
+        assert store.rescue(10, now=NOW + SECOND) == RescueResult(lost=[], next_in=MINUTE - SECOND)
+        assert store.rescue(10, now=NOW + MINUTE) == RescueResult(lost=[], next_in=None)
 
-    def test_reaping_takes_no_more_than_its_limit_and_comes_back_for_the_rest(self, store: Store) -> None:
+    def test_a_rescue_takes_no_more_than_its_limit_and_reports_that_more_jobs_remain(self, store: Store) -> None:
         workers = [join(store), join(store)]
         held = [running(store, worker).id for worker in workers for _ in range(5)]
         taken: list[str] = []
@@ -192,7 +199,7 @@ class Leases:
         assert sorted(taken + ids_of(rescued.lost)) == sorted(held)
         assert store.workers() == []
 
-    def test_a_lease_that_is_ended_early_loses_the_jobs_at_once_and_their_attempts_count(self, store: Store) -> None:
+    def test_the_jobs_of_a_lease_that_is_expired_early_are_rescued_at_once_and_their_attempts_count(self, store: Store) -> None:
         crashed, living = join(store), join(store)
         job, other = running(store, crashed), running(store, living)
         store.expire(crashed, now=NOW + 2)
@@ -216,7 +223,7 @@ class Leases:
         assert [seen.id for seen in store.workers()] == [alive]
         assert (row(store, kept.id).state, row(store, kept.id).worker) == (State.RUNNING, alive)
 
-    def test_a_reaped_worker_changes_nothing_any_more(self, store: Store) -> None:
+    def test_a_worker_that_a_rescue_removed_can_write_nothing(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         store.rescue(10, now=EXPIRY)
@@ -227,7 +234,7 @@ class Leases:
         store.leave(worker, now=EXPIRY)
         assert row(store, claimed.id) == before
 
-    def test_a_job_that_always_loses_its_worker_ends(self, store: Store) -> None:
+    def test_a_job_that_always_loses_its_worker_fails_after_its_last_attempt(self, store: Store) -> None:
         id = queued(store, max_attempts=3)
         harmless = queued(store, priority=-1)
         states = []

@@ -19,7 +19,7 @@ class Lifetime:
         assert Store in type(store).__mro__
         assert store.capabilities <= set(get_args(Capability))
 
-    def test_opening_twice_is_opening_once(self, store: Store) -> None:
+    def test_opening_an_open_store_keeps_its_jobs(self, store: Store) -> None:
         store.open()
         id = queued(store)
         store.open()
@@ -29,7 +29,7 @@ class Lifetime:
         assert store.pending() == []
         assert store.migrate() == []
 
-    def test_an_open_store_is_there(self, store: Store) -> None:
+    def test_an_open_store_exists(self, store: Store) -> None:
         assert store.exists()
 
     def test_a_closed_store_opens_again_when_it_is_used(self, store: Store) -> None:
@@ -54,7 +54,7 @@ class Lifetime:
         clone.close()
         assert state(store, id) == "queued"
 
-    def test_a_store_tells_where_it_is(self, store: Store) -> None:
+    def test_a_store_and_its_clone_have_the_same_url(self, store: Store) -> None:
         assert "://" in store.url
         clone = store.clone()
         assert clone.url == store.url
@@ -66,7 +66,7 @@ class Lifetime:
         assert health.facts["store"]
         assert all(isinstance(warning, str) and warning for warning in health.warnings)
 
-    def test_without_a_chosen_now_the_clock_of_the_store_counts(self, store: Store) -> None:
+    def test_an_insert_without_now_uses_the_stores_clock(self, store: Store) -> None:
         before = store.health().now
         id = queued(store, now=None)  # type: ignore[arg-type]
         (row,) = store.get([id])

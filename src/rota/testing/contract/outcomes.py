@@ -83,7 +83,7 @@ class Outcomes:
         ],
         ids=["again", "snoozed", "released", "again at once", "snoozed for nothing", "released at once"],
     )
-    def test_other_outcomes_send_the_job_back_to_wait(self, store: Store, outcome: Outcome, wait: int) -> None:
+    def test_a_retry_snooze_or_release_requeues_the_job(self, store: Store, outcome: Outcome, wait: int) -> None:
         worker = join(store)
         claimed = running(store, worker)
         assert finish(store, worker, claimed, outcome, now=LATER)
@@ -104,7 +104,7 @@ class Outcomes:
         assert "the first try broke" in str(row(store, claimed.id).reason)
 
     @pytest.mark.parametrize("outcome", FINAL)
-    def test_a_final_job_that_is_not_kept_is_gone(self, store: Store, outcome: str) -> None:
+    def test_a_finished_job_that_is_not_kept_is_deleted(self, store: Store, outcome: str) -> None:
         worker = join(store)
         kept, dropped = running(store, worker), running(store, worker)
         completions = [
@@ -116,7 +116,7 @@ class Outcomes:
         assert store.attempts(dropped.id) == []
 
     @pytest.mark.parametrize("outcome", ["again", "snoozed", "released"])
-    def test_a_job_that_goes_on_is_kept_whatever_was_said(self, store: Store, outcome: str) -> None:
+    def test_a_requeued_job_is_kept_although_keep_is_false(self, store: Store, outcome: str) -> None:
         worker = join(store)
         claimed = running(store, worker)
         assert finish(store, worker, claimed, OUTCOMES[outcome], keep=False)
@@ -142,11 +142,11 @@ class Outcomes:
         reply = store.finish(worker, [], claim_request(worker, 2), now=LATER)
         assert (reply.counted, ids(reply.claimed)) == (frozenset(), [jobs[0].id])
 
-    def test_finishing_nothing_is_fine(self, store: Store) -> None:
+    def test_a_finish_without_completions_returns_an_empty_result(self, store: Store) -> None:
         assert store.finish(join(store), [], now=NOW) == FinishResult(frozenset(), [])
 
     @pytest.mark.parametrize("outcome", OUTCOMES)
-    def test_an_attempt_that_was_taken_over_changes_nothing(self, store: Store, outcome: str) -> None:
+    def test_the_outcome_of_an_attempt_that_another_worker_took_over_changes_nothing(self, store: Store, outcome: str) -> None:
         stale = join(store)
         claimed = running(store, stale, key="k")
         store.rescue(10, now=NOW + LEASE)
@@ -160,10 +160,10 @@ class Outcomes:
         assert finish(store, fresh, taken, Succeeded(), now=NOW + LEASE)
 
     @pytest.mark.parametrize("outcome", OUTCOMES)
-    def test_an_attempt_that_its_own_worker_claimed_anew_changes_nothing(self, store: Store, outcome: str) -> None:
+    def test_the_outcome_of_an_earlier_claim_of_the_same_worker_changes_nothing(self, store: Store, outcome: str) -> None:
         worker = join(store)
         first = running(store, worker)
-        finish(store, worker, first, Released("handed back"))
+        finish(store, worker, first, Released("shutting down"))
         (second,) = claim(store, worker)
         before = row(store, first.id)
         assert not finish(store, worker, first, OUTCOMES[outcome], keep=False)
@@ -180,7 +180,7 @@ class Outcomes:
         assert not finish(store, worker, claimed, Succeeded())
         assert (row(store, claimed.id), store.attempts(claimed.id)) == (before, attempts)
 
-    def test_looks_for_an_unknown_task_are_counted_until_an_attempt_or_a_retry_by_hand(self, store: Store) -> None:
+    def test_releases_of_an_unknown_task_are_counted_until_an_attempt_or_a_manual_retry(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         for unknown_releases in (1, 2):
@@ -197,7 +197,7 @@ class Outcomes:
         (claimed,) = claim(store, worker)
         assert claimed.unknown_releases == 0
 
-    def test_a_claim_from_before_a_retry_by_hand_changes_nothing(self, store: Store) -> None:
+    def test_a_claim_from_before_a_manual_retry_changes_nothing(self, store: Store) -> None:
         worker = join(store)
         first = running(store, worker)
         finish(store, worker, first, OUTCOMES["failed"])
@@ -234,7 +234,7 @@ class Outcomes:
         assert [row(store, job.id).took for job in (done, one, other)] == [9, 1, 4]
         assert store.finish(worker, completions, now=NOW).counted == set()
 
-    def test_a_success_without_a_result_keeps_all_else_that_one_with_a_result_keeps(self, store: Store) -> None:
+    def test_a_success_stores_the_same_fields_with_and_without_a_result(self, store: Store) -> None:
         worker = join(store)
         kept = []
         for result in (None, "7"):
@@ -246,13 +246,13 @@ class Outcomes:
             kept.append(replace(row(store, job.id), id="", result=None))
         assert kept[0] == kept[1]
 
-    def test_an_outcome_that_comes_late_counts_while_nobody_took_the_job(self, store: Store) -> None:
+    def test_a_late_outcome_counts_if_the_job_was_not_rescued(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         assert finish(store, worker, claimed, Succeeded(), now=NOW + 10 * LEASE)
 
     @pytest.mark.parametrize("outcome", OUTCOMES)
-    def test_a_job_that_someone_asked_to_cancel_does_not_go_back_to_wait(self, store: Store, outcome: str) -> None:
+    def test_a_job_whose_cancellation_was_requested_is_not_requeued(self, store: Store, outcome: str) -> None:
         worker = join(store)
         claimed = running(store, worker)
         change(store, Transition.CANCEL, claimed.id)
@@ -269,7 +269,7 @@ class Outcomes:
             ("cancelled", None),
         ],
     )
-    def test_an_attempt_that_did_not_succeed_is_remembered(self, store: Store, outcome: str, failure: Failure | None) -> None:
+    def test_an_attempt_that_did_not_succeed_is_recorded(self, store: Store, outcome: str, failure: Failure | None) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, OUTCOMES[outcome], now=LATER, took=55)
@@ -279,7 +279,7 @@ class Outcomes:
         if failure:
             assert attempt.failure == failure
 
-    def test_attempts_are_told_oldest_first_and_a_success_adds_none(self, store: Store) -> None:
+    def test_attempts_are_returned_oldest_first_and_a_success_adds_none(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         for outcome in (Again(BROKEN, 0), Released("x"), Snoozed(0), Again(BROKEN, 0)):
@@ -289,7 +289,7 @@ class Outcomes:
         recorded = [(each.claim, each.attempt, each.outcome) for each in store.attempts(claimed.id)]
         assert recorded == [(1, 1, "again"), (2, 2, "released"), (3, 2, "snoozed"), (4, 2, "again")]
 
-    def test_a_job_that_never_failed_has_no_attempts_to_tell(self, store: Store) -> None:
+    def test_a_job_that_never_failed_has_no_recorded_attempts(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, Succeeded())

@@ -22,7 +22,10 @@ def _claim(
         if not getattr(channel, "claims_plain", False):
             pytest.skip("the store's channel does not claim plain jobs under limits")
         channel.post(
-            worker, completions, ClaimRequest(worker, names, limit, plain_only=PlainOnly((MAIL, RATE), ("mail",), True)), now
+            worker,
+            completions,
+            ClaimRequest(worker, names, limit, plain_only=PlainOnly((MAIL, RATE), tasks=("mail",), by_key=True)),
+            now,
         )
         return next_result(channel)
 

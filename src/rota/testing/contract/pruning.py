@@ -28,7 +28,7 @@ Pruned = dict[State, int]
 
 class Pruning:
     @pytest.mark.parametrize("final", sorted(FINAL))
-    def test_a_finished_job_is_pruned_when_it_ended_longer_ago_than_the_age(self, store: Store, final: State) -> None:
+    def test_a_finished_job_is_pruned_once_it_is_older_than_the_retention_period(self, store: Store, final: State) -> None:
         job = job_in(store, final, join(store))
         assert _nonzero(store.prunable({final: MINUTE}, now=NOW + MINUTE)) == {}
         assert _nonzero(store.prune({final: MINUTE}, 10, now=NOW + MINUTE)) == {}
@@ -37,7 +37,7 @@ class Pruning:
         assert _nonzero(store.prune({final: MINUTE}, 10, now=NOW + MINUTE + 1)) == {final: 1}
         assert (everything(store), store.attempts(job.id), store.counts()) == ([], [], [])
 
-    def test_each_state_has_its_own_age_and_those_without_one_stay(self, store: Store) -> None:
+    def test_each_state_has_its_own_retention_period_and_states_without_one_are_kept(self, store: Store) -> None:
         worker = join(store)
         jobs = {final: job_in(store, final, worker).id for final in FINAL}
         ages = {State.SUCCEEDED: SECOND, State.FAILED: MINUTE}
@@ -64,16 +64,16 @@ class Pruning:
         assert taken == [3, 3, 2, 0]
         assert everything(store) == []
 
-    def test_asking_what_could_be_pruned_prunes_nothing(self, store: Store) -> None:
+    def test_prunable_deletes_nothing(self, store: Store) -> None:
         job = job_in(store, State.FAILED, join(store))
         store.prunable({State.FAILED: 0}, now=NOW + MINUTE)
         assert state(store, job.id) is State.FAILED
 
-    def test_without_ages_nothing_is_pruned(self, store: Store) -> None:
+    def test_nothing_is_pruned_without_retention_periods(self, store: Store) -> None:
         job_in(store, State.FAILED, join(store))
         assert _nonzero(store.prune({}, 10, now=NOW + MINUTE)) == _nonzero(store.prunable({}, now=NOW + MINUTE)) == {}
 
-    def test_the_age_counts_from_the_end_and_not_from_the_start(self, store: Store) -> None:
+    def test_the_retention_period_counts_from_the_end_of_the_job(self, store: Store) -> None:
         worker = join(store)
         claimed = running(store, worker)
         finish(store, worker, claimed, OUTCOMES["failed"], now=NOW + MINUTE)
@@ -84,7 +84,7 @@ class Pruning:
         change(store, Transition.CANCEL, queued(store))
         assert _nonzero(store.prune({State.CANCELLED: 0}, 10, now=NOW + 1)) == {State.CANCELLED: 1}
 
-    def test_a_retried_job_is_not_pruned_by_its_former_end(self, store: Store) -> None:
+    def test_a_retried_job_is_not_pruned_by_its_earlier_finish_time(self, store: Store) -> None:
         job = job_in(store, State.FAILED, join(store))
         change(store, Transition.RETRY, job.id)
         assert _nonzero(store.prune({State.FAILED: 0}, 10, now=NOW + MINUTE)) == {}

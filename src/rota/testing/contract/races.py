@@ -121,7 +121,7 @@ class Races:
             assert {each.id for each in store.get(ids(claims)) if each.state is State.SUCCEEDED} == finished
             store.change(Transition.DELETE, ids(claims), now=NOW)
 
-    def test_a_job_is_either_claimed_where_it_was_or_edited_and_moved(self, store: Store) -> None:
+    def test_a_concurrent_claim_and_edit_never_both_take_a_job(self, store: Store) -> None:
         for _ in range(ROUNDS):
             jobs = [new() for _ in range(40)]
             put(store, *jobs)
@@ -147,7 +147,7 @@ class Races:
                 store.leave(worker.id, now=NOW)
             store.change(Transition.DELETE, [job.id for job in jobs], now=NOW)
 
-    def test_a_job_is_lost_once_however_many_reap(self, store: Store) -> None:
+    def test_concurrent_rescues_take_each_lost_job_once(self, store: Store) -> None:
         for _ in range(ROUNDS):
             worker = join(store)
             put(store, *(new(max_attempts=1) for _ in range(10)))
@@ -159,7 +159,7 @@ class Races:
             assert sorted(taken) == sorted(ids(claims))
             assert all(len(store.attempts(id)) == 1 for id in taken)
 
-    def test_a_job_is_promoted_once_however_many_promote(self, store: Store) -> None:
+    def test_concurrent_promotions_promote_each_job_once(self, store: Store) -> None:
         for _ in range(ROUNDS):
             jobs = [new(delay=SECOND) for _ in range(20)]
             put(store, *jobs)
@@ -167,7 +167,9 @@ class Races:
             assert sum(promoted) == 20
             store.change(Transition.DELETE, [job.id for job in jobs], now=NOW)
 
-    def test_a_cancel_and_a_claim_at_once_leave_no_job_between_them(self, store: Store) -> None:
+    def test_a_concurrent_cancel_and_claim_leave_each_job_cancelled_or_running_with_a_cancellation_request(
+        self, store: Store
+    ) -> None:
         for _ in range(ROUNDS):
             worker = join(store)
             jobs = [new() for _ in range(20)]
@@ -193,7 +195,7 @@ class Races:
             assert all(each.cancelling for each in rows if each.id in running)
 
     @pytest.mark.parametrize("outcome", ["again", "snoozed", "released"])
-    def test_a_cancel_and_a_hand_back_at_once_leave_no_job_running(self, store: Store, outcome: str) -> None:
+    def test_a_concurrent_cancel_and_requeue_leave_every_job_cancelled(self, store: Store, outcome: str) -> None:
         for _ in range(2 * ROUNDS):
             worker = join(store)
             put(store, *(new() for _ in range(5)))

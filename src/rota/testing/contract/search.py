@@ -43,32 +43,32 @@ def _populated(store: Store) -> dict[str, JobRow]:
 
 
 class Searching:
-    def test_jobs_are_got_in_every_state_and_unknown_ones_left_out(self, store: Store) -> None:
+    def test_get_returns_jobs_in_every_state_and_omits_unknown_ids(self, store: Store) -> None:
         worker = join(store)
         jobs = {job_in(store, wanted, worker).id: wanted for wanted in CLAIMED_FIRST}
         rows = store.get([*jobs, new_id()])
         assert {each.id: each.state for each in rows} == jobs
         assert len(rows) == len(jobs)
 
-    def test_getting_nothing_is_fine(self, store: Store) -> None:
+    def test_get_returns_an_empty_list_for_no_ids_or_unknown_ids(self, store: Store) -> None:
         queued(store)
         assert store.get([]) == store.get([new_id()]) == []
 
-    def test_jobs_are_found_newest_first_live_and_finished_alike(self, store: Store) -> None:
+    def test_find_returns_unfinished_and_finished_jobs_newest_first(self, store: Store) -> None:
         worker = join(store)
         jobs: list[str] = []
         for wanted in (*CLAIMED_FIRST, *STATES[2:]):
             jobs.append(job_in(store, wanted, worker, queue=f"queue {len(jobs)}").id)
         assert found(store) == jobs[::-1]
 
-    def test_newest_means_the_id_whenever_the_job_came_in(self, store: Store) -> None:
+    def test_find_orders_jobs_by_id_whatever_the_order_of_their_inserts(self, store: Store) -> None:
         jobs = [new() for _ in range(4)]
         for job in (jobs[2], jobs[0], jobs[3], jobs[1]):
             put(store, job)
         assert found(store) == ids_descending(jobs)
 
     @pytest.mark.parametrize("size", [1, 2, 3, 7, 100])
-    def test_pages_join_without_a_gap_or_a_double(self, store: Store, size: int) -> None:
+    def test_pages_have_no_gaps_or_duplicates(self, store: Store, size: int) -> None:
         rows = _populated(store)
         seen: list[str] = []
         before = None
@@ -78,16 +78,16 @@ class Searching:
             before = page[-1]
         assert seen == sorted(rows, reverse=True)
 
-    def test_a_page_of_nothing_is_empty(self, store: Store) -> None:
+    def test_a_page_with_limit_zero_or_before_the_oldest_job_is_empty(self, store: Store) -> None:
         id = queued(store)
         assert found(store, limit=0) == found(store, before=id) == []
 
-    def test_a_page_may_begin_anywhere(self, store: Store) -> None:
+    def test_a_page_may_begin_at_an_id_that_no_job_has(self, store: Store) -> None:
         jobs = [new() for _ in range(5)]
         put(store, jobs[0], jobs[2], jobs[4])
         assert found(store, before=jobs[3].id) == [jobs[2].id, jobs[0].id]
 
-    def test_every_filter_narrows_live_and_finished_jobs_alike(self, store: Store) -> None:
+    def test_every_filter_applies_to_unfinished_and_finished_jobs(self, store: Store) -> None:
         rows = _populated(store)
         workers = sorted({each.worker for each in rows.values() if each.worker})
         assert len(workers) == 2
@@ -114,7 +114,7 @@ class Searching:
         assert found(store, states=(each,)) == expected
 
     @pytest.mark.parametrize("nothing", [{"queue": "x"}, {"task": "x"}, {"key": "x"}, {"worker": new_id()}])
-    def test_what_no_job_has_finds_none(self, store: Store, nothing: dict[str, Any]) -> None:
+    def test_a_filter_that_matches_no_job_finds_nothing(self, store: Store, nothing: dict[str, Any]) -> None:
         queued(store, key="k")
         assert found(store, **nothing) == []
 
@@ -131,7 +131,7 @@ class Searching:
         queued(store)
         assert (found(store, worker=one), found(store, worker=two)) == ([mine.id], [theirs.id])
 
-    def test_counts_tell_jobs_by_queue_task_and_state_and_the_oldest_due(self, store: Store) -> None:
+    def test_counts_are_by_queue_task_and_state_with_the_oldest_due_time(self, store: Store) -> None:
         _populated(store)
         queued(store, queue="mail", task="shop.a", run_at=NOW - 5)
         rows = {each.id: each for each in everything(store)}
@@ -147,7 +147,7 @@ class Searching:
     def test_an_empty_store_counts_nothing(self, store: Store) -> None:
         assert store.counts() == []
 
-    def test_queues_are_those_under_which_jobs_may_be_claimed(self, store: Store) -> None:
+    def test_queues_lists_the_queues_that_have_queued_jobs(self, store: Store) -> None:
         worker = join(store)
         assert store.queues() == []
         finish(store, worker, running(store, worker, queue="done"), OUTCOMES["succeeded"])
@@ -159,7 +159,7 @@ class Searching:
         store.promote(10, now=NOW + SECOND)
         assert sorted(store.queues()) == ["a", "b", "c", "later"]
 
-    def test_many_queues_are_all_named(self, store: Store) -> None:
+    def test_queues_lists_hundreds_of_queues(self, store: Store) -> None:
         names = [f"queue {n:03}" for n in range(300)]
         put(store, *(new(queue=name, priority=n % 3) for name in names for n in range(3)))
         assert sorted(store.queues()) == names

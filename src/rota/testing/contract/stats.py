@@ -18,19 +18,19 @@ class Overview:
         put(store, *(new(queue="mail") for _ in range(4)), new(queue="mail", delay=MINUTE))
         finish(store, two, running(store, two, queue="other"), OUTCOMES["succeeded"])
         assert sorted(store.unfinished(), key=lambda each: (each.queue, each.state, -each.jobs)) == [
-            Unfinished("mail", State.QUEUED, None, 4, NOW),
-            Unfinished("mail", State.RUNNING, one, 2, NOW),
-            Unfinished("mail", State.RUNNING, two, 1, NOW),
-            Unfinished("mail", State.SCHEDULED, None, 1, NOW + MINUTE),
-            Unfinished("post", State.QUEUED, None, 1, NOW),
+            Unfinished("mail", State.QUEUED, worker=None, jobs=4, oldest=NOW),
+            Unfinished("mail", State.RUNNING, worker=one, jobs=2, oldest=NOW),
+            Unfinished("mail", State.RUNNING, worker=two, jobs=1, oldest=NOW),
+            Unfinished("mail", State.SCHEDULED, worker=None, jobs=1, oldest=NOW + MINUTE),
+            Unfinished("post", State.QUEUED, worker=None, jobs=1, oldest=NOW),
         ]
 
-    def test_the_first_to_become_due_is_told(self, store: Store) -> None:
+    def test_unfinished_returns_the_oldest_due_time(self, store: Store) -> None:
         for due in (5, 3, 4):
             queued(store, run_at=NOW - due)
         assert [each.oldest for each in store.unfinished()] == [NOW - 5]
 
-    def test_what_came_in_and_what_ended_lately_is_counted(self, store: Store) -> None:
+    def test_flow_counts_recently_inserted_and_finished_jobs(self, store: Store) -> None:
         start = _present()
         worker = join(store, start)
         before = queued(store, start - MINUTE)
@@ -42,28 +42,28 @@ class Overview:
         change(store, Transition.CANCEL, queued(store, start, queue="post"), start)
         assert sorted(store.flow(10 * SECOND, now=start), key=repr) == sorted(
             [
-                Throughput("mail", None, None, 4),
-                Throughput("mail", worker, State.SUCCEEDED, 2),
-                Throughput("mail", worker, State.FAILED, 1),
-                Throughput("post", None, None, 2),
-                Throughput("post", None, State.CANCELLED, 1),
+                Throughput("mail", worker=None, state=None, jobs=4),
+                Throughput("mail", worker=worker, state=State.SUCCEEDED, jobs=2),
+                Throughput("mail", worker=worker, state=State.FAILED, jobs=1),
+                Throughput("post", worker=None, state=None, jobs=2),
+                Throughput("post", worker=None, state=State.CANCELLED, jobs=1),
             ],
             key=repr,
         )
         assert ids(store.get([before])) == [before]
 
-    def test_nothing_flows_once_time_has_passed(self, store: Store) -> None:
+    def test_flow_omits_jobs_older_than_its_window(self, store: Store) -> None:
         start = _present()
         worker = join(store, start)
         finish(store, worker, running(store, worker, start), OUTCOMES["succeeded"], start)
         assert store.flow(SECOND, now=start + SECOND) == []
         assert store.flow(SECOND + 1, now=start + SECOND) != []
 
-    def test_by_the_stores_own_clock_the_last_moments_flow(self, store: Store) -> None:
+    def test_flow_without_now_uses_the_stores_clock(self, store: Store) -> None:
         store.insert([NewJob(new_id(), "t", "mail", "[[],{}]") for _ in range(3)])
-        assert store.flow(MINUTE) == [Throughput("mail", None, None, 3)]
+        assert store.flow(MINUTE) == [Throughput("mail", worker=None, state=None, jobs=3)]
 
-    def test_those_that_ended_last_come_first(self, store: Store) -> None:
+    def test_latest_returns_the_most_recently_finished_jobs_first(self, store: Store) -> None:
         worker = join(store)
         jobs = [running(store, worker) for _ in range(3)]
         for at, number in enumerate((1, 0, 2)):

@@ -13,7 +13,7 @@ NONE: frozenset[str] = frozenset()
 
 class TransactionalCompletion:
     @pytest.mark.parametrize("outcome", OUTCOMES)
-    def test_where_nothing_was_committed_the_outcome_is_written(self, store: Store, outcome: str) -> None:
+    def test_finish_after_writes_the_outcome_if_nothing_was_committed(self, store: Store, outcome: str) -> None:
         worker = join(store)
         plain, undone = running(store, worker), running(store, worker)
         assert finish(store, worker, plain, OUTCOMES[outcome])
@@ -23,7 +23,7 @@ class TransactionalCompletion:
         assert len(store.attempts(undone.id)) == len(store.attempts(plain.id))
 
     @pytest.mark.parametrize("outcome", OUTCOMES)
-    def test_a_job_that_was_finished_stays_as_it_is(self, store: Store, outcome: str) -> None:
+    def test_finish_after_leaves_a_job_whose_success_was_committed_unchanged(self, store: Store, outcome: str) -> None:
         having(store, "transactions")
         worker = join(store)
         done = running(store, worker)
@@ -34,7 +34,9 @@ class TransactionalCompletion:
         assert (row(store, done.id), store.attempts(done.id)) == (before, [])
 
     @pytest.mark.parametrize("since", ["retried", "cancelled", "claimed", "succeeded", *OUTCOMES])
-    def test_a_job_that_was_retried_by_hand_after_its_success_had_it_nevertheless(self, store: Store, since: str) -> None:
+    def test_finish_after_reports_a_committed_success_although_the_job_was_retried_manually_since(
+        self, store: Store, since: str
+    ) -> None:
         having(store, "transactions")
         worker, other = join(store), join(store)
         done = running(store, worker)
@@ -52,7 +54,9 @@ class TransactionalCompletion:
         assert row(store, done.id) == before
 
     @pytest.mark.parametrize("since", ["claimed", "succeeded", "retried"])
-    def test_a_job_that_was_lost_had_no_success_whatever_came_of_it_since(self, store: Store, since: str) -> None:
+    def test_finish_after_reports_no_success_for_a_lost_attempt_whatever_happened_to_the_job_since(
+        self, store: Store, since: str
+    ) -> None:
         stale = join(store)
         claimed = running(store, stale)
         store.rescue(10, now=NOW + LEASE)
@@ -65,7 +69,7 @@ class TransactionalCompletion:
         settled = store.finish_after(stale, [Completion(claimed.id, claimed.claim, Succeeded())], now=NOW + LEASE)
         assert settled == Settled(done=NONE, counted=NONE, open=NONE)
 
-    def test_of_a_job_that_is_gone_nothing_is_known(self, store: Store) -> None:
+    def test_finish_after_reports_nothing_for_a_deleted_job(self, store: Store) -> None:
         """Another attempt may have succeeded and been deleted."""
         worker = join(store)
         gone = running(store, worker)
@@ -92,7 +96,7 @@ class TransactionalCompletion:
         )
 
     @pytest.mark.parametrize("outcome", sorted(OUTCOMES.keys() - {"succeeded"}))
-    def test_an_attempt_that_ended_otherwise_is_in_no_part_of_the_answer(self, store: Store, outcome: str) -> None:
+    def test_finish_after_reports_nothing_for_an_attempt_that_ended_without_success(self, store: Store, outcome: str) -> None:
         worker = join(store)
         job = running(store, worker)
         assert finish(store, worker, job, OUTCOMES[outcome])
@@ -101,7 +105,7 @@ class TransactionalCompletion:
         assert settled == Settled(done=NONE, counted=NONE, open=NONE)
         assert row(store, job.id) == before
 
-    def test_a_cancel_meanwhile_counts_where_the_outcome_would_have_the_job_wait_again(self, store: Store) -> None:
+    def test_finish_after_cancels_a_job_whose_cancellation_was_requested_unless_it_succeeded(self, store: Store) -> None:
         worker = join(store)
         again, succeeded = running(store, worker), running(store, worker)
         for job in (again, succeeded):
@@ -110,5 +114,5 @@ class TransactionalCompletion:
         assert store.finish_after(worker, completions, now=NOW).counted == {again.id, succeeded.id}
         assert (state(store, again.id), state(store, succeeded.id)) == (State.CANCELLED, State.SUCCEEDED)
 
-    def test_nothing_to_look_at_is_fine(self, store: Store) -> None:
+    def test_finish_after_without_completions_returns_an_empty_result(self, store: Store) -> None:
         assert store.finish_after(join(store), [], now=NOW) == Settled(NONE, NONE, NONE)

@@ -86,7 +86,7 @@ class InTransaction(StartsEmpty, TestCase):
         result.refresh()
         assert (result.return_value, job.refresh().result()) == (1, 1)
 
-    async def test_from_a_coroutine(self):
+    async def test_jobs_are_enqueued_and_drained_from_a_coroutine(self):
         await Loaf.objects.acreate(name="rye")
         result = await tasks.acount.aenqueue()
         await adrain()
@@ -97,7 +97,7 @@ class InTransaction(StartsEmpty, TestCase):
         await result.arefresh()
         assert result.return_value == 1
 
-    def test_misuse_is_named(self):
+    def test_misuse_raises_a_config_error_with_its_remedy(self):
         with self.assertRaisesRegex(ConfigError, "TransactionTestCase|TEST setting"), database_store():
             pass
         with self.assertRaisesRegex(ConfigError, "pass a Django task"):
@@ -132,7 +132,7 @@ class Committing(StartsEmpty, TransactionTestCase):
     test_second = test_first
 
     @skipIf(IN_MEMORY, "the test database cannot hold a store")
-    def test_with_the_store_in_the_test_database(self):
+    def test_database_store_puts_the_store_in_the_test_database(self):
         for name in ("rye", "spelt"):
             with database_store():
                 assert app.jobs() == []

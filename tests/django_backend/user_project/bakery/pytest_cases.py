@@ -14,7 +14,7 @@ tasks.add.enqueue(9, 9)  # during collection, before pytest-django sets up the t
 @pytest.mark.parametrize(
     "number", [pytest.param(number, marks=pytest.mark.django_db(transaction=number > 1)) for number in range(4)]
 )
-def test_with_a_database(number):
+def test_each_test_with_a_database_starts_without_jobs(number):
     assert enqueued() == []
     Loaf.objects.create(name="rye")
     tasks.bake.enqueue("rye")
@@ -24,7 +24,7 @@ def test_with_a_database(number):
 
 
 @pytest.mark.parametrize("number", range(2))
-def test_without_a_database(number, caplog):
+def test_each_test_without_a_database_starts_without_jobs(number, caplog):
     assert enqueued() == []
     tasks.add.enqueue(number, 2)
     drain()

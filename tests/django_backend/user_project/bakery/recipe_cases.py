@@ -60,23 +60,23 @@ class Recipes:
     def setUp(self):
         seen.clear()
 
-    def test_fan_out(self):
+    def test_fan_out_gathers_the_results(self):
         job = app.get(self.nightly.enqueue().id)
         drain()
         assert job.refresh().result() == ["ACME", "GLOBEX"]
 
-    def test_dependency_and_output(self):
+    def test_dependency_runs_first_and_passes_its_output(self):
         self.report.using(after=self.renamed.enqueue("first")).enqueue(self.report.enqueue("second").output)
         drain()
         assert seen == ["first", "second", "SECOND"]
 
-    def test_keep_the_old_name(self):
+    def test_renamed_task_keeps_its_old_name(self):
         app.send(f"{self.prefix}.old_name", "sent")
         assert app.get(self.renamed.enqueue("enqueued").id).task == f"{self.prefix}.old_name"
         drain()
         assert seen == ["sent", "enqueued"]
 
-    def test_enqueue_many_list_and_assert(self):
+    def test_enqueue_many_adds_jobs_that_can_be_listed_and_asserted(self):
         self.report.enqueue_many([("acme",), {"customer": "globex"}])
         self.export.enqueue("acme")
         assert len(app.jobs(task=self.report)) == 2
@@ -84,15 +84,15 @@ class Recipes:
         assert_not_enqueued(self.report, "initech")
         assert [each.verdict for each in rehearse(app, self.report)] == ["ok", "ok"]
 
-    def test_limit_for_each_customer(self):
+    def test_limit_applies_to_each_customer(self):
         self.export.enqueue_many([("acme",), ("acme",), ("globex",)])
         drain()
         assert seen == ["acme", "globex"]
 
-    def test_unique_key(self):
+    def test_unique_key_returns_the_first_job(self):
         assert self.report.using(key="k").enqueue("first").id == self.report.using(key="k").enqueue("second").id
 
-    def test_keys_in_atomic_requests(self):
+    def test_keys_stay_unique_in_atomic_requests(self):
         unique, lasting = self.report.using(key="k"), self.report.using(key="ever", key_until="forever")
         with transaction.atomic():
             first, once = unique.enqueue("first"), lasting.enqueue("once")
@@ -107,13 +107,13 @@ class Recipes:
             assert lasting.enqueue("twice").id == once.id
         assert app.get(second.id).result() == "SECOND"
 
-    def test_debounce(self):
+    def test_debounce_runs_only_the_last_call(self):
         for customer in ("first", "last"):
             self.report.using(key="k", replace=True, **self.in_a_minute).enqueue(customer)
         later(hours=1)
         assert seen == ["last"]
 
-    def test_cancel_and_retry(self):
+    def test_cancel_follows_the_transaction_and_retry_runs_the_job(self):
         job = app.get(self.report.enqueue("acme").id)
         with suppress(ZeroDivisionError), transaction.atomic():
             job.cancel()
@@ -125,7 +125,7 @@ class Recipes:
         job.retry()
         assert len(drain()) == 1
 
-    def test_saved_schedule(self):
+    def test_saved_schedule_is_listed_run_and_deleted(self):
         self.report.save_schedule(Cron("0 8 * * *", name="acme"), "acme")
         assert [each.name for each in app.schedules(task=self.report)] == ["acme"]
         app.run_schedule(self.report, "acme")
@@ -133,19 +133,19 @@ class Recipes:
         drain()
         assert (seen, app.schedules(task=self.report)) == (["acme"], [])
 
-    def test_pause(self):
+    def test_paused_task_runs_after_its_resume(self):
         app.pause_task(self.report)
         self.report.enqueue("acme")
         assert (drain(), app.resume_task(self.report), len(drain())) == ([], True, 1)
         app.declare()
         assert (sum(app.purge(succeeded=0).values()), app.quiet_workers("*")) == (1, [])
 
-    def test_hook_of_one_task(self):
+    def test_hook_of_one_task_runs(self):
         self.hooked.enqueue()
         drain()
         assert seen == [f"{__name__}.{self.prefix}_hooked"]
 
-    def test_waiting_raises(self):
+    def test_waiting_for_a_job_raises_and_suggests_drain(self):
         with self.assertRaisesRegex(JobNotFound, "drain"):
             app.get(self.report.enqueue("acme").id).wait(5)
 

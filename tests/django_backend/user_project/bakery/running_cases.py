@@ -22,30 +22,30 @@ class Ways(TestCase):
         result.refresh()
         assert (result.status, Loaf.objects.get().baked) == ("SUCCESSFUL", True)
 
-    def test_command(self):
+    def test_burst_worker_command_runs_jobs(self):
         self.check(lambda: call_command("rota", "worker", "--burst"))
 
-    def test_supervised_command(self):
+    def test_burst_worker_command_with_processes_runs_jobs(self):
         self.check(lambda: call_command("rota", "worker", "--burst", "--processes=2", "--queues=default"))
 
-    def test_run_one(self):
+    def test_run_one_runs_a_job(self):
         self.check(app.run_one)
 
-    def test_drain(self):
+    def test_drain_runs_jobs(self):
         self.check(app.drain)
 
-    def test_drain_through(self):
+    def test_drain_through_runs_jobs(self):
         with fresh_store(app, clock=Clock()):
             self.check(lambda: drain_through(app, minutes=1))
 
-    async def test_adrain(self):
+    async def test_adrain_runs_jobs(self):
         await Loaf.objects.acreate(name="rye")
         result = await tasks.acount.aenqueue()
         await app.adrain()
         await result.arefresh()
         assert result.return_value == 1
 
-    def test_the_other_ways_name_one_that_works(self):
+    def test_unsupported_ways_to_run_jobs_point_to_the_testing_module(self):
         with self.assertRaisesRegex(CommandError, "rota.django.testing"):
             call_command("rota", "worker")
         with self.assertWarnsRegex(RuntimeWarning, "rota.django.testing"), app.beside():

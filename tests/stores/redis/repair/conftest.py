@@ -1,4 +1,4 @@
-"""A store in Redis of which keys are deleted, one by one or whole."""
+"""Fixtures for a Redis store whose keys the tests delete."""
 
 from __future__ import annotations
 

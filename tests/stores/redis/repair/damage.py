@@ -1,4 +1,4 @@
-"""What such a store has and says, with much in it, and having it put right."""
+"""Helpers that fill a Redis store, inspect it and repair it."""
 
 from __future__ import annotations
 
@@ -30,11 +30,11 @@ def job_key(id: str) -> str:
 
 
 def run_repair(store: Store, now: int = NOW) -> None:
-    store.prune({}, 1, now=now)
+    store.prune({}, limit=1, now=now)
 
 
-def told(store: Store) -> list[str]:
-    return [said for said in store.health().warnings if "keys of this store were deleted" in said]
+def damage_warnings(store: Store) -> list[str]:
+    return [warning for warning in store.health().warnings if "keys of this store were deleted" in warning]
 
 
 def numbers(store: Store) -> dict[tuple[str, str, str], int]:
@@ -82,14 +82,14 @@ def ask_all(worker: str, limit: int = 5) -> ClaimRequest:
     return ClaimRequest(worker, ("q1",), limit)
 
 
-def all_of_it(store: Store, now: int = NOW) -> list[RepairProgress]:
-    """What is told on the way where all is put right at once."""
+def repair_fully(store: Store, now: int = NOW) -> list[RepairProgress]:
+    """Run a whole repair, and return its progress reports."""
     with closing(store.repair(now)) as steps:
         return list(steps)
 
 
-def some_of_it(store: Store, steps: int, now: int = NOW) -> list[RepairProgress]:
-    """The same of so many steps, after which it is left off."""
+def repair_partly(store: Store, steps: int, now: int = NOW) -> list[RepairProgress]:
+    """Interrupt a repair after this many steps, and return its progress reports."""
     with closing(store.repair(now)) as all_steps:
         return list(islice(all_steps, steps))
 

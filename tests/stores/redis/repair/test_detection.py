@@ -1,4 +1,4 @@
-"""Keys that somebody deleted are noticed, and nothing hangs or goes wrong before the rest is put right."""
+"""Deleted keys are detected, and the store keeps working until it is repaired."""
 
 from __future__ import annotations
 
@@ -13,32 +13,32 @@ from stores.redis.repair.damage import (
     DAY,
     LONG,
     TENANTS,
-    all_of_it,
     ask_all,
+    damage_warnings,
     everything,
     found,
     job_key,
     mixed,
     numbers,
+    repair_fully,
     run_repair,
-    told,
 )
 from support.redis_servers import RedisServer
 
 pytestmark = pytest.mark.slow
 
 
-def test_a_store_in_which_nothing_is_missing_is_left_as_it_is(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_an_undamaged_store_is_not_changed_or_reported(server: RedisServer, store: Store, keys: Redis) -> None:
     mixed(store)
     before = everything(server)
     run_repair(store)
     assert everything(server) == before
-    assert told(store) == []
+    assert damage_warnings(store) == []
     assert not keys.exists("{rota}:damage")
 
 
-def test_all_that_goes_through_jobs_goes_on_where_a_hundred_keys_are_gone(store: Store, keys: Redis) -> None:
-    """Before anything is put right."""
+def test_operations_keep_working_when_half_of_the_job_keys_are_deleted(store: Store, keys: Redis) -> None:
+    """The operations run before any repair."""
     worker = mixed(store)
     rows = store.find(Filter(), 1_000)
     for row in rows[::2]:
@@ -65,7 +65,7 @@ def test_all_that_goes_through_jobs_goes_on_where_a_hundred_keys_are_gone(store:
     assert numbers(store) == found(store)
 
 
-def test_a_key_that_a_deleted_job_held_is_free(store: Store, keys: Redis) -> None:
+def test_the_unique_key_of_a_deleted_job_is_free(store: Store, keys: Redis) -> None:
     gone = queued(store, key="k")
     keys.delete(job_key(gone))
     other = new(key="k")
@@ -75,7 +75,7 @@ def test_a_key_that_a_deleted_job_held_is_free(store: Store, keys: Redis) -> Non
     assert (again.id, again.existed) == (other.id, True)
 
 
-def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_heartbeat(store: Store, keys: Redis) -> None:
+def test_a_running_job_whose_key_was_deleted_is_reported_lost_at_the_next_heartbeat(store: Store, keys: Redis) -> None:
     worker = join(store)
     gone = running(store, worker, key="k", args=LONG)
     keys.delete(job_key(gone.id))
@@ -85,10 +85,10 @@ def test_a_running_job_whose_key_was_deleted_is_gone_at_its_workers_next_heartbe
     assert ids(put(store, new(key="k"))) == [other]
     assert not finish(store, worker, gone, OUTCOMES["succeeded"])
     assert not keys.exists(f"{{rota}}:running:{worker}")
-    assert told(store) == []
+    assert damage_warnings(store) == []
 
 
-def test_a_running_job_whose_key_was_deleted_gives_its_permits_back(store: Store, keys: Redis) -> None:
+def test_a_running_job_whose_key_was_deleted_releases_its_permits(store: Store, keys: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(4)))
     [first, second] = admit_all(store, worker, mail(concurrency=2))
@@ -98,7 +98,7 @@ def test_a_running_job_whose_key_was_deleted_gives_its_permits_back(store: Store
     assert len(admit_all(store, worker, mail(concurrency=2))) == 1
 
 
-def test_a_success_of_a_plain_job_whose_key_was_deleted_is_kept_whole(store: Store, keys: Redis) -> None:
+def test_the_success_of_a_plain_job_whose_key_was_deleted_is_recorded(store: Store, keys: Redis) -> None:
     worker = join(store)
     job = running(store, worker)
     keys.delete(job_key(job.id))
@@ -123,8 +123,8 @@ def test_jobs_behind_many_whose_keys_were_deleted_are_claimed_at_once(store: Sto
     assert ids(found.claimed) == waiting[1_500:1_502]
 
 
-def test_that_the_numbers_are_gone_is_seen_however_many_queues_there_are(store: Store, keys: Redis) -> None:
+def test_deleted_counts_are_detected_with_hundreds_of_queues(store: Store, keys: Redis) -> None:
     put(store, *(new("post", f"q{number}") for number in range(700)))
     keys.delete("{rota}:counts")
-    assert all_of_it(store)[-1].done
+    assert repair_fully(store)[-1].done
     assert numbers(store) == found(store)

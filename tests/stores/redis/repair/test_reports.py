@@ -1,4 +1,4 @@
-"""Whoever has a store put right, or only looks at it, is told what became of it."""
+"""A repair reports its progress, and health checks report the damage and the repair."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from rota.model import Filter, RepairPhase, RepairProgress
 from rota.stores.base import Store
 from rota.stores.redis import repair
 from rota.testing.contract.helpers import NOW, claim, ids, join, new, put, queued
-from stores.redis.repair.damage import DAY, all_of_it, clone_of, job_key, mixed, numbers, run_repair, told
+from stores.redis.repair.damage import DAY, clone_of, damage_warnings, job_key, mixed, numbers, repair_fully, run_repair
 from support.redis_servers import RedisServer
 
 pytestmark = pytest.mark.slow
@@ -23,26 +23,26 @@ def test_a_repair_is_reported_for_a_day(store: Store, keys: Redis) -> None:
     jobs = [queued(store, now=now) for _ in range(3)]
     keys.delete(job_key(jobs[0]))
     assert ids(claim(store, join(store, now=now), now=now)) == jobs[1:]
-    assert "a worker repairs the rest within minutes" in told(store)[0]
+    assert "a worker repairs the rest within minutes" in damage_warnings(store)[0]
     run_repair(store, now)
-    assert "were recovered, and the rest was repaired" in told(store)[0]
+    assert "were recovered, and the rest was repaired" in damage_warnings(store)[0]
     run_repair(store, now + DAY + 1)
-    assert told(store) == []
+    assert damage_warnings(store) == []
     assert not keys.exists("{rota}:damage")
 
 
-def test_each_step_reports_how_far_it_is(store: Store, keys: Redis, small_steps: None) -> None:
+def test_each_repair_step_reports_its_progress(store: Store, keys: Redis, small_steps: None) -> None:
     mixed(store)
     keys.delete("{rota}:counts")
-    told_of = all_of_it(store)
+    progress = repair_fully(store)
     total = len(store.find(Filter(), 1_000))
-    assert list(dict.fromkeys(step.walk for step in told_of)) == list(RepairPhase)
+    assert list(dict.fromkeys(step.walk for step in progress)) == list(RepairPhase)
     for walk in RepairPhase:
-        jobs = [step.jobs for step in told_of if step.walk is walk]
+        jobs = [step.jobs for step in progress if step.walk is walk]
         assert jobs == sorted(jobs)
         assert jobs[-1] == total
-    assert {step.total for step in told_of} == {total}
-    assert [step.done for step in told_of] == [False] * (len(told_of) - 1) + [True]
+    assert {step.total for step in progress} == {total}
+    assert [step.done for step in progress] == [False] * (len(progress) - 1) + [True]
 
 
 def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Store, keys: Redis, small_steps: None) -> None:
@@ -51,7 +51,7 @@ def test_a_second_repair_reports_the_running_one(server: RedisServer, store: Sto
     with closing(store.repair(NOW)) as steps, closing(clone_of(server)) as other:
         next(steps)
         for at_it in (other, store):  # within a process as well
-            assert all_of_it(at_it, NOW + SECOND) == [RepairProgress(by_another=True)]
+            assert repair_fully(at_it, NOW + SECOND) == [RepairProgress(by_another=True)]
         run_repair(store)
         run_repair(other)
         assert numbers(store) == {}

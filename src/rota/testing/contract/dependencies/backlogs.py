@@ -19,7 +19,11 @@ class SequenceBacklogs:
         store.change(Transition.CANCEL, [cancelled], NOW)
         queued(store, after=after(queued(store, sequence="alone")))
         expected = SequenceBacklog(
-            Head(head.id, "default", "tests.task", State.RUNNING, 1, NOW), 2, "mail", "next", NOW + SECOND
+            Head(head.id, "default", "tests.task", State.RUNNING, attempt=1, due=NOW),
+            jobs=2,
+            queue="mail",
+            task="next",
+            due=NOW + SECOND,
         )
         assert store.sequence_backlogs(10) == SequenceSample([expected])
 

@@ -142,7 +142,7 @@ class Keys:
         assert put(store, successor) == [Inserted(successor.id)]
 
     @pytest.mark.parametrize("waiting", [False, True])
-    def test_until_when_a_key_counts_is_known_of_jobs_in_all_states(self, store: Store, waiting: bool) -> None:
+    def test_every_read_returns_key_waiting_for_jobs_in_every_state(self, store: Store, waiting: bool) -> None:
         worker = join(store)
         scheduled = queued(store, key="later", key_waiting=waiting, delay=SECOND)
         failed = running(store, worker, key="k", key_waiting=waiting)
@@ -168,7 +168,7 @@ class Keys:
         store.promote(10, now=NOW + MINUTE)
         assert {claimed.id for claimed in claim(store, worker, now=NOW + MINUTE)} == {first.id, second}
 
-    def test_jobs_whose_waiting_keys_others_have_by_now_keep_nothing_from_being_promoted(self, store: Store) -> None:
+    def test_jobs_whose_waiting_keys_were_taken_by_other_jobs_do_not_block_promotion(self, store: Store) -> None:
         worker = join(store)
         for outcome in ("again", "snoozed"):
             first = running(store, worker, queue=outcome, key=outcome, key_waiting=True)
@@ -176,13 +176,13 @@ class Keys:
             assert finish(store, worker, first, OUTCOMES[outcome])
         others = [new(queue=f"q{number % 10}", key=f"k{number}", delay=SECOND) for number in range(100)]
         put(store, *others)
-        assert store.promote(1000, now=NOW + SECOND) == Promoted(104, None)
+        assert store.promote(1000, now=NOW + SECOND) == Promoted(count=104, next_in=None)
         claims = claim(store, worker, 1000, ["again", "snoozed", *(f"q{number}" for number in range(10))], now=NOW + SECOND)
         assert len(claims) == 104
         assert {job.id for job in others} < set(ids(claims))
 
     @pytest.mark.parametrize("leaves", [True, False], ids=["leaves", "is lost"])
-    def test_a_waiting_key_stays_free_when_its_worker(self, store: Store, leaves: bool) -> None:
+    def test_a_waiting_key_stays_free_when_its_worker_leaves_or_is_lost(self, store: Store, leaves: bool) -> None:
         worker = join(store)
         first = running(store, worker, key="k", key_waiting=True)
         second = queued(store, key="k", key_waiting=True)
@@ -220,7 +220,7 @@ class Keys:
         assert change(store, Transition.RETRY, old).after is State.QUEUED
         assert put(store, new(key="k")) == [Inserted(old, existed=True)]
 
-    def test_a_waiting_key_does_not_come_back_with_a_retry_after_a_claim(self, store: Store) -> None:
+    def test_a_retry_after_a_claim_does_not_take_a_waiting_key_again(self, store: Store) -> None:
         worker = join(store)
         old = running(store, worker, key="k", key_waiting=True)
         finish(store, worker, old, OUTCOMES["failed"])
@@ -231,7 +231,7 @@ class Keys:
         successor = new(key="k", key_waiting=True)
         assert put(store, successor) == [Inserted(successor.id)]
 
-    def test_of_two_jobs_with_one_key_a_single_change_retries_one(self, store: Store) -> None:
+    def test_one_retry_of_two_jobs_with_the_same_key_requeues_only_one(self, store: Store) -> None:
         worker = join(store)
         ended = []
         for _ in range(2):

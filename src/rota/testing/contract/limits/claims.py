@@ -11,7 +11,7 @@ from rota.testing.contract.limits.helpers import ONE, TWO, admit, job, join_work
 
 @needs("limits")
 class LimitClaims:
-    def test_jobs_under_limits_take_slots_alone_and_others_may_wait_in_the_worker(self, store: Store) -> None:
+    def test_limited_jobs_need_a_free_slot_and_other_jobs_may_be_prefetched(self, store: Store) -> None:
         worker = join_worker(store)
         free = [job("other", priority=2) for _ in range(3)]
         limited = [job(priority=1) for _ in range(3)]
@@ -24,7 +24,7 @@ class LimitClaims:
         found = admit(store, worker, mail(concurrency=10), slots=2, limit=5)
         assert ids(found.claimed) == [each.id for each in limited[:2]]
 
-    def test_a_claim_says_that_it_left_jobs_which_would_only_have_waited(self, store: Store) -> None:
+    def test_admit_reports_that_it_left_limited_jobs_that_could_not_start_at_once(self, store: Store) -> None:
         worker = join_worker(store)
         jobs = [job() for _ in range(5)]
         put(store, *jobs)
@@ -51,8 +51,10 @@ class LimitClaims:
         kept = row(store, first.id)
         assert (kept.state, kept.worker, kept.claim, kept.claimed_at) == (State.RUNNING, worker, 1, NOW)
 
-    def test_an_unknown_worker_is_let_in_nowhere(self, store: Store) -> None:
+    def test_admit_claims_nothing_for_an_unknown_worker(self, store: Store) -> None:
         queued = job()
         put(store, queued)
-        assert admit(store, new_id(), ONE) == AdmissionResult([], {}, 0, False, False, None)
+        assert admit(store, new_id(), ONE) == AdmissionResult(
+            claimed=[], permits={}, held=0, reserved=False, more=False, next_in=None
+        )
         assert state(store, queued.id) is State.QUEUED

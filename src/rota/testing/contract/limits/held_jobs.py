@@ -32,13 +32,13 @@ class HeldJobs:
         put(store, *(job(queue="d", priority=1, arguments={"tenant": tenant}) for tenant in (1, 2)))
         held = [job(queue=queue, arguments={"tenant": tenant}) for queue, tenant in (("a", 1), ("b", 1), ("b", 2), ("c", 2))]
         put(store, *held)
-        assert store.admit(ClaimRequest(worker, ("a", "b", "c", "d"), 10, 10), limits, NOW).held == 4
+        assert store.admit(ClaimRequest(worker, ("a", "b", "c", "d"), limit=10, slots=10), limits, NOW).held == 4
         put(store, job(queue="b"), job(queue="d"))
         assert [sorted(names) for names in store.waiting_queues()] == [["b", "d"], ["a", "b", "c"]]
         change(store, Transition.CANCEL, held[0].id)
         assert sorted(store.waiting_queues()[1]) == ["b", "c"]
 
-    def test_held_jobs_take_every_permit_that_is_freed_at_once(self, store: Store) -> None:
+    def test_held_jobs_take_all_permits_that_are_freed_together(self, store: Store) -> None:
         worker = join_worker(store)
         limits = mail(concurrency=Limit(7, key=lambda tenant: tenant, name="tenants"))
         jobs = [job(arguments={"tenant": tenant}) for _ in range(15) for tenant in range(3)]
@@ -46,7 +46,7 @@ class HeldJobs:
         succeed(store, worker, *admit_all(store, worker, limits))
         assert sorted(ids(admit_all(store, worker, limits))) == [each.id for each in jobs[21:42]]
 
-    def test_held_jobs_are_told_with_what_holds_them(self, store: Store) -> None:
+    def test_a_held_job_reports_the_partition_that_holds_it(self, store: Store) -> None:
         worker = join_worker(store)
         limits = mail(concurrency=Limit(1, key=lambda tenant: tenant, name="tenants"))
         jobs = [job(arguments={"tenant": 7}) for _ in range(3)]
@@ -59,7 +59,7 @@ class HeldJobs:
             each.id: ("tenants", "7") for each in jobs[1:]
         }
         assert {(each.state, each.jobs) for each in store.counts()} == {(State.RUNNING, 1), (State.HELD, 2)}
-        assert store.partitions() == [LimitRow("tenants", "7", 1, 2)]
+        assert store.partitions() == [LimitRow("tenants", "7", running=1, held=2)]
         succeed(store, worker, *found.claimed)
         assert row(store, jobs[0].id).held_by is None
 
@@ -81,7 +81,7 @@ class HeldJobs:
         assert ids(admit_all(store, worker, ONE)) == [jobs[2].id]
 
     @pytest.mark.parametrize("transition", [Transition.CANCEL, Transition.DELETE])
-    def test_a_job_that_was_let_out_and_taken_away_leaves_its_turn_to_the_next(
+    def test_a_job_that_a_limit_released_leaves_its_permit_to_the_next_when_it_is_cancelled_or_deleted(
         self, store: Store, transition: Transition
     ) -> None:
         worker = join_worker(store)
@@ -94,7 +94,7 @@ class HeldJobs:
         change(store, transition, jobs[1].id)
         assert ids(admit_all(store, worker, ONE)) == [jobs[2].id]
 
-    def test_a_retried_held_job_is_queued_and_held_again_in_its_place(self, store: Store) -> None:
+    def test_a_retried_held_job_is_held_again_and_keeps_its_position(self, store: Store) -> None:
         worker = join_worker(store)
         jobs = [job(run_at=NOW - 3), job(run_at=NOW - 2), job(run_at=NOW - 1)]
         put(store, *jobs)
@@ -129,7 +129,7 @@ class HeldJobs:
         assert ids(found.claimed) == [other.id]
         assert running_and_held(store, f"{MAIL} by tenant", "1") == (1, 9_999)
 
-    def test_a_job_that_waits_for_a_worker_of_its_queue_keeps_no_other_queue_waiting(self, store: Store) -> None:
+    def test_a_held_job_of_a_queue_that_nobody_claims_from_blocks_no_other_queue(self, store: Store) -> None:
         worker = join_worker(store)
         first, there, here = job(), job(queue="elsewhere", priority=1), job(priority=-1)
         put(store, first)
@@ -140,7 +140,7 @@ class HeldJobs:
         succeed(store, worker, claimed)
         assert ids(admit_all(store, worker, ONE)) == [here.id]
 
-    def test_a_job_that_goes_from_one_room_to_another_keeps_nobody_behind_it(self, store: Store) -> None:
+    def test_jobs_that_a_second_limit_holds_do_not_block_other_jobs_of_their_first_limit(self, store: Store) -> None:
         worker = join_worker(store)
         limits = DeclaredLimits(
             {

@@ -108,7 +108,7 @@ def start_cooldown(store: Store, partitions: Sequence[Partition], duration: Micr
 def limit_row(store: Store, name: str, key: str = "") -> LimitRow:
     """Return the store's row for a partition, or an empty row if it has none."""
     found = [each for each in store.partitions() if (each.name, each.key) == (name, key)]
-    return found[0] if found else LimitRow(name, key, 0, 0)
+    return found[0] if found else LimitRow(name, key, running=0, held=0)
 
 
 def running_and_held(store: Store, name: str, key: str = "") -> tuple[int, int]:

@@ -45,7 +45,7 @@ class LimitPauses:
     @_BOTH_KINDS
     def test_a_paused_key_holds_its_jobs_until_it_is_resumed(self, store: Store, limits: DeclaredLimits) -> None:
         worker = join_worker(store)
-        store.pause_partitions([_A], None, "Ada", NOW)
+        store.pause_partitions([_A], until=None, by="Ada", now=NOW)
         _enqueue(store, "a", "b")
         assert _started(store, worker, limits, NOW) == 1
         assert [(row.key, row.held) for row in store.paused_partitions(NOW)] == [('"a"', 1)]
@@ -57,21 +57,21 @@ class LimitPauses:
     @_BOTH_KINDS
     def test_a_second_pause_replaces_the_end_and_the_author(self, store: Store, limits: DeclaredLimits) -> None:
         worker = join_worker(store)
-        store.pause_partitions([_A], None, "Ada", NOW)
+        store.pause_partitions([_A], until=None, by="Ada", now=NOW)
         _enqueue(store, "a")
         assert (_started(store, worker, limits, NOW), _pause_of(store)) == (0, (NOW, NEVER, "Ada", NEVER))
         end = NOW + _HOUR
-        store.pause_partitions([_A], end, "7", NOW + SECOND)
+        store.pause_partitions([_A], until=end, by="7", now=NOW + SECOND)
         assert _pause_of(store) == (NOW, end, "7", end)
         assert [_started(store, worker, limits, at) for at in (NOW + SECOND, end - SECOND, end)] == [0, 0, 1]
         assert store.paused_partitions(end) == []
 
     def test_neither_a_pause_nor_a_cooldown_shortens_the_other_and_a_resume_ends_both(self, store: Store) -> None:
-        store.pause_partitions([_A], NOW + _HOUR, "", NOW)
+        store.pause_partitions([_A], until=NOW + _HOUR, by="", now=NOW)
         start_cooldown(store, [Partition(*_A)], SECOND, NOW)
         assert _pause_of(store) == (NOW, NOW + _HOUR, "", NOW + _HOUR)
         start_cooldown(store, [Partition(*_A)], 2 * _HOUR, NOW)
-        store.pause_partitions([_A], NOW + SECOND, "", NOW)
+        store.pause_partitions([_A], until=NOW + SECOND, by="", now=NOW)
         assert _pause_of(store) == (NOW, NOW + SECOND, "", NOW + 2 * _HOUR)
         worker = join_worker(store)
         _enqueue(store, "a")
@@ -80,7 +80,7 @@ class LimitPauses:
         assert _started(store, worker, _ONE, NOW + 2 * SECOND) == 1
 
     def test_pruning_keeps_a_partition_until_its_pause_has_ended(self, store: Store) -> None:
-        store.pause_partitions([_A], None, "Ada", NOW)
+        store.pause_partitions([_A], until=None, by="Ada", now=NOW)
         store.prune({}, 100, NOW + 1_000 * _HOUR)
         assert _pause_of(store) == (NOW, NEVER, "Ada", NEVER)
         store.resume_partitions([_A], NOW)
@@ -95,19 +95,19 @@ class LimitPauses:
         _enqueue(store, "a", "a")
         if held_first:
             admit_all(store, worker, _ONE)
-        store.pause_partitions([_A], None, "", NOW)
+        store.pause_partitions([_A], until=None, by="", now=NOW)
         admit_all(store, worker, _ONE)
         later = NOW + _HOUR
         store.leave(join_worker(store, now=later), now=later)
         store.prune({}, 100, later)
         store.set_limit(_API, Concurrency(5), later)
         # A recheck by a worker without the limit would requeue the jobs.
-        store.admit(ClaimRequest(worker, (), 0), mail(), later)
+        store.admit(ClaimRequest(worker, (), limit=0), mail(), later)
         assert limit_row(store, *_A).held == 2 - held_first
 
     def test_a_pause_does_not_hide_that_the_clock_was_set_back(self, store: Store) -> None:
         worker = join_worker(store)
-        store.pause_partitions([_A], None, "", NOW)
+        store.pause_partitions([_A], until=None, by="", now=NOW)
         _enqueue(store, "a", "b", "b")
         assert _started(store, worker, _ONE, NOW + _HOUR) == 1
         store.prune({}, 100, NOW)
@@ -117,14 +117,14 @@ class LimitPauses:
         worker, paused_for, later = join_worker(store), NOW + _HOUR, NOW + 2 * _HOUR
         _enqueue(store, "a", "a", "a")
         assert store.limit_waits(NOW) == []
-        store.pause_partitions([_A], None, "", NOW)
+        store.pause_partitions([_A], until=None, by="", now=NOW)
         admit_all(store, worker, _ONE)
         assert store.limit_waits(paused_for) == [LimitWait("default", "mail", State.HELD, paused=3, since=paused_for)]
         store.resume_partitions([_A], paused_for)
-        store.admit(ClaimRequest(worker, (), 0), _ONE, paused_for)  # requeues one job, and claims none
+        store.admit(ClaimRequest(worker, (), limit=0), _ONE, paused_for)  # requeues one job, and claims none
         resumed = {LimitWait("default", "mail", state, paused=0, since=paused_for) for state in (State.HELD, State.QUEUED)}
         assert set(store.limit_waits(later)) == resumed
         _enqueue(store, "b", "b")
         admit_all(store, worker, _ONE, later)
-        store.pause_partitions([_A], None, "", later)
+        store.pause_partitions([_A], until=None, by="", now=later)
         assert store.limit_waits(later) == [LimitWait("default", "mail", State.HELD, paused=2, since=NOW)]

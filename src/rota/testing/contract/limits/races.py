@@ -21,7 +21,7 @@ ROUNDS = 10
 
 @needs("limits")
 class LimitRaces:
-    def test_claims_at_once_let_in_no_more_than_may_run(self, store: Store) -> None:
+    def test_concurrent_claims_do_not_exceed_a_concurrency_limit(self, store: Store) -> None:
         limits = mail(concurrency=3)
         for number in range(ROUNDS):
             queue = f"q{number}"
@@ -39,7 +39,7 @@ class LimitRaces:
             rest = store.find(Filter(queue=queue), 100)
             store.change(Transition.DELETE, ids(rest), now=NOW)
 
-    def test_workers_that_claim_and_finish_at_once_stay_within_and_leave_nobody_held(self, store: Store) -> None:
+    def test_concurrent_workers_stay_within_the_limits_and_leave_no_job_held(self, store: Store) -> None:
         limits = DeclaredLimits(
             {
                 "mail": {"concurrency": [Limit(2, key=lambda tenant: tenant, name="tenant"), 3]},
@@ -77,7 +77,7 @@ class LimitRaces:
         assert all(reached <= sizes[partition.limit] for partition, reached in most.items())
         assert [(each.running, each.held) for each in store.partitions() if each.running or each.held] == []
 
-    def test_starts_of_a_rate_keep_their_distance_by_the_stores_clock(self, store: Store) -> None:
+    def test_concurrent_starts_under_a_rate_are_an_interval_apart_by_the_stores_clock(self, store: Store) -> None:
         limits = mail(rate="200/s")
         jobs = [job() for _ in range(40)]
         store.insert(jobs)
@@ -116,7 +116,7 @@ class LimitRaces:
 
         assert sum(concurrently(store, [work] * 4)) == 120
 
-    def test_changes_and_claims_at_once_leave_nobody_held_for_nothing(self, store: Store) -> None:
+    def test_concurrent_changes_and_claims_leave_no_job_held_needlessly(self, store: Store) -> None:
         limits = mail(concurrency=2)
         jobs = [job() for _ in range(80)]
         put(store, *jobs)

@@ -27,7 +27,7 @@ from rota.testing.contract.limits.helpers import (
 
 @needs("limits")
 class LimitSizes:
-    def test_a_size_that_is_set_raised_and_cleared_counts_from_the_next_claim(self, store: Store) -> None:
+    def test_a_size_override_applies_from_the_next_claim(self, store: Store) -> None:
         worker = join_worker(store)
         put(store, *(job() for _ in range(10)))
         assert len(admit_all(store, worker, ONE)) == 1
@@ -42,7 +42,7 @@ class LimitSizes:
         assert store.overrides() == {}
         assert admit_all(store, worker, ONE) == []
 
-    def test_a_lower_size_holds_until_enough_ended(self, store: Store) -> None:
+    def test_a_lowered_size_holds_jobs_until_enough_running_jobs_have_ended(self, store: Store) -> None:
         worker = join_worker(store)
         put(store, *(job() for _ in range(10)))
         claims = admit_all(store, worker, mail(concurrency=4))
@@ -54,12 +54,12 @@ class LimitSizes:
         succeed(store, worker, claims[3])
         assert len(admit_all(store, worker, ONE)) == 1
 
-    def test_a_worker_that_joins_with_a_larger_size_lets_more_in(self, store: Store) -> None:
+    def test_a_worker_that_joins_with_a_larger_size_admits_more_jobs(self, store: Store) -> None:
         put(store, *(job() for _ in range(10)))
         assert len(admit_all(store, join_worker(store), ONE)) == 1
         assert len(admit_all(store, join_worker(store), mail(concurrency=5))) == 4
 
-    def test_a_worker_that_joins_without_the_limit_takes_what_it_held(self, store: Store) -> None:
+    def test_a_worker_that_joins_without_the_limit_claims_the_held_jobs(self, store: Store) -> None:
         old = join_worker(store)
         put(store, *(job() for _ in range(1_000)))
         [claimed] = admit_all(store, old, ONE)
@@ -69,7 +69,7 @@ class LimitSizes:
         assert len(store.find(Filter(states=HELD), 1)) == 0
         assert claimed.id in ids(taken)
 
-    def test_a_rate_drains_at_the_rate_asked_for(self, store: Store) -> None:
+    def test_a_backlog_under_a_rate_starts_one_job_per_interval(self, store: Store) -> None:
         worker = join_worker(store, lease=100 * MINUTE)
         limits = mail(rate="10/m")
         jobs = [job() for _ in range(5)]
@@ -83,7 +83,7 @@ class LimitSizes:
             now += found.next_in
         assert starts == [(each.id, number * 6 * SECOND) for number, each in enumerate(jobs)]
 
-    def test_a_job_that_reports_a_limit_of_others_closes_its_partitions(self, store: Store) -> None:
+    def test_a_completion_with_a_cooldown_holds_the_jobs_of_its_partition(self, store: Store) -> None:
         worker = join_worker(store, lease=10 * LEASE)
         jobs = [job() for _ in range(3)]
         put(store, *jobs)
@@ -95,7 +95,7 @@ class LimitSizes:
         assert found.next_in == 29 * SECOND
         assert ids(admit_all(store, worker, ONE, now=NOW + 30 * SECOND)) == [jobs[1].id]
 
-    def test_a_shorter_closing_does_not_cut_a_longer_one_short(self, store: Store) -> None:
+    def test_a_shorter_cooldown_does_not_shorten_a_longer_one(self, store: Store) -> None:
         start_cooldown(store, [Partition(RATE)], MINUTE, NOW)
         start_cooldown(store, [Partition(RATE)], SECOND, NOW)
         assert limit_row(store, RATE).closed_until == NOW + MINUTE

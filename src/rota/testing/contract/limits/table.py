@@ -85,7 +85,7 @@ class _Replay:
 @needs("limits")
 class LimitTable:
     @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
-    def test_a_claim_does_what_the_table_says(self, store: Store, vector: Vector) -> None:
+    def test_admit_matches_the_table_of_limit_cases(self, store: Store, vector: Vector) -> None:
         replay = _Replay(store, vector)
         found = replay.run()
         letters = {id: letter for letter, id in replay.ids.items()}

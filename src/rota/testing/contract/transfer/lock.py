@@ -44,13 +44,13 @@ CHANGES: dict[str, Callable[[Store, str, str], object]] = {
     "a join": lambda store, id, worker: join(store),
     "a heartbeat": lambda store, id, worker: store.heartbeat(worker, [], now=NOW),
     "a leave": lambda store, id, worker: store.leave(worker, now=NOW),
-    "a reaping": lambda store, id, worker: store.rescue(10, now=NOW + LEASE),
+    "a rescue": lambda store, id, worker: store.rescue(10, now=NOW + LEASE),
     "a pruning": lambda store, id, worker: store.prune({State.SUCCEEDED: 0}, 10, now=NOW + 1),
     "a pause": lambda store, id, worker: store.pause("default", now=NOW),
     "a resume": lambda store, id, worker: store.resume("paused", now=NOW),
     "a size": lambda store, id, worker: store.set_limit("mail", read_size("3"), now=NOW),
-    "a pause of a limit": lambda store, id, worker: store.pause_partitions([("mail", "")], None, "", now=NOW),
-    "a declaration": lambda store, id, worker: store.declare([TaskRow("t", "q", 0, 1)]),
+    "a pause of a limit": lambda store, id, worker: store.pause_partitions([("mail", "")], until=None, by="", now=NOW),
+    "a declaration": lambda store, id, worker: store.declare([TaskRow("t", queue="q", priority=0, max_attempts=1)]),
 }
 """Every kind of write, for a store set up by `_populated`. `id` is the job that `worker` is running."""
 
@@ -73,12 +73,12 @@ def _populated(store: Store) -> tuple[str, str]:
 
 @needs("transfer")
 class TransferLocks:
-    def test_an_unlocked_store_says_so(self, store: Store) -> None:
+    def test_an_unlocked_store_has_no_transfer_lock_to_return_or_release(self, store: Store) -> None:
         assert store.transfer_lock() is None
         assert store.release_transfer_lock(OUTGOING) is False
 
     @pytest.mark.parametrize("what", CHANGES)
-    def test_under_a_transfer_lock_nothing_changes_and_whoever_tries_is_told_why(self, store: Store, what: str) -> None:
+    def test_under_a_transfer_lock_every_write_raises_store_sealed_and_changes_nothing(self, store: Store, what: str) -> None:
         having(store, "limits")
         id, worker = _populated(store)
         before = (dumped(store), store.counts(), store.workers(), store.pauses(), store.overrides(), store.declarations())
@@ -96,7 +96,7 @@ class TransferLocks:
         )
 
     @pytest.mark.parametrize("what", CHANGES)
-    def test_all_goes_on_once_a_transfer_lock_is_lifted(self, store: Store, what: str) -> None:
+    def test_every_write_works_again_once_the_transfer_lock_is_released(self, store: Store, what: str) -> None:
         having(store, "limits")
         id, worker = _populated(store)
         store.acquire_transfer_lock(OUTGOING)
@@ -104,7 +104,7 @@ class TransferLocks:
         assert store.transfer_lock() is None
         CHANGES[what](store, id, worker)
 
-    def test_a_transfer_lock_is_read_as_it_was_put_on_and_warned_of(self, store: Store) -> None:
+    def test_a_transfer_lock_is_read_back_unchanged_and_appears_in_the_health_warnings(self, store: Store) -> None:
         lock = replace(OUTGOING, source="sqlite:///it's.db", target='postgresql://h/"d" %s $1 :x \\')
         store.acquire_transfer_lock(lock)
         assert store.transfer_lock() == lock
@@ -130,7 +130,7 @@ class TransferLocks:
         finally:
             clone.close()
 
-    def test_the_same_move_changes_its_transfer_lock_and_another_does_not(self, store: Store) -> None:
+    def test_only_the_same_transfer_can_update_or_release_its_lock(self, store: Store) -> None:
         store.acquire_transfer_lock(OUTGOING)
         done = replace(OUTGOING, done=True)
         store.acquire_transfer_lock(done)
@@ -143,7 +143,7 @@ class TransferLocks:
         assert store.release_transfer_lock(replace(OUTGOING, id="another")) is False
         assert store.transfer_lock() == done
 
-    def test_what_is_done_locks_no_store_whose_move_was_given_up(self, store: Store) -> None:
+    def test_a_transfer_whose_lock_was_released_cannot_be_marked_done(self, store: Store) -> None:
         done = replace(OUTGOING, done=True)
         store.acquire_transfer_lock(OUTGOING)
         store.release_transfer_lock(OUTGOING)
@@ -156,7 +156,7 @@ class TransferLocks:
         store.acquire_transfer_lock(done)
         assert store.transfer_lock() == done
 
-    def test_a_run_that_takes_over_alone_may_end_the_move(self, store: Store) -> None:
+    def test_only_the_run_that_took_a_transfer_over_may_finish_it(self, store: Store) -> None:
         first, second = replace(OUTGOING, run="0001 a"), replace(OUTGOING, run="0002 b")
         with pytest.raises(StoreError, match="was given up meanwhile"):
             store.acquire_transfer_lock(second)  # there is nothing to take over
@@ -176,7 +176,7 @@ class TransferLocks:
         assert store.release_transfer_lock(done) is True
         queued(store)
 
-    def test_a_target_is_taken_over_locked_or_not(self, store: Store) -> None:
+    def test_a_later_run_takes_over_the_target_whether_or_not_it_is_locked(self, store: Store) -> None:
         store.acquire_transfer_lock(replace(INCOMING, run="0002 b"))
         store.acquire_transfer_lock(replace(INCOMING, run="0003 c"))
         with pytest.raises(StoreError, match="another `rota move` goes on"):
@@ -184,7 +184,7 @@ class TransferLocks:
         assert store.release_transfer_lock(replace(INCOMING, run="0002 b")) is False
         assert store.release_transfer_lock(replace(INCOMING, run="0003 c")) is True
 
-    def test_of_an_end_and_a_giving_up_at_once_one_stands(self, store: Store) -> None:
+    def test_only_one_of_a_concurrent_finish_and_release_of_a_transfer_lock_succeeds(self, store: Store) -> None:
         done = replace(OUTGOING, done=True)
 
         def end(clone: Store) -> bool:
@@ -203,7 +203,7 @@ class TransferLocks:
             assert store.transfer_lock() == (done if ended else None)
             store.release_transfer_lock(done)
 
-    def test_a_locked_store_keeps_all_that_was_let_in_before(self, store: Store) -> None:
+    def test_a_dump_under_the_lock_has_every_job_that_was_accepted_before_the_lock(self, store: Store) -> None:
         locked = Event()
 
         def enqueue(clone: Store) -> list[str]:
