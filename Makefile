@@ -31,7 +31,7 @@ PLUGINS := --disable-plugin-autoload -p xdist -p timeout -p rota.testing.pytest_
 PYTEST = $(BIN)/python -m compileall -q -j0 src && $(BIN)/python -m pytest $(PLUGINS) --numprocesses $(WORKERS) --dist worksteal --durations 20
 
 .DEFAULT_GOAL := help
-.PHONY: help docs reference schema setup demo dashboard guestbook test test-slow test-full new-user celery-suite mutate scores static lock bench bench-all clean
+.PHONY: help docs reference setup demo dashboard guestbook test test-slow test-full new-user celery-suite mutate scores static lock bench bench-all clean
 
 help: ## list what can be made
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "make %-12s %s\n", $$1, $$2 }' $(firstword $(MAKEFILE_LIST))
@@ -81,9 +81,6 @@ docs: $(WITH_DOCS) $(MERMAID) ## build the documentation site into site/; a brok
 
 reference: $(WITH_DOCS) ## regenerate the manual's pages and tables that come from the code, the changelog and the benchmarks
 	$(BIN)/python docs/generate
-
-schema: $(WITH_ROTA) ## regenerate schema.sql of SQLite and of Postgres from their migrations
-	@PYTHONPATH=tests $(BIN)/python -m support.schema_files
 
 lock: ## update constraints.txt after a change of dependencies; `make lock UPGRADE=1` takes the newest versions
 	@test -x $(BIN)/python || $(PYTHON) -m venv .venv

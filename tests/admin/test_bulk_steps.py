@@ -6,7 +6,7 @@ from rota.model import Edit
 
 
 def step(app, action):
-    return change_matching(app.store, action, Search(), app._settings.kept, began=count_jobs(app.store, Search()).began)
+    return change_matching(app.store, action, Search(), app._core.settings.kept, began=count_jobs(app.store, Search()).began)
 
 
 def test_a_step_applies_an_edit(memory):

@@ -95,7 +95,7 @@ def test_the_count_stops_at_its_cap(clocked: Rota, monkeypatch: pytest.MonkeyPat
 def test_a_confined_tenant_is_not_shown_its_jobs_position(clocked: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     last = held(clocked, 3)[-1].refresh()
     monkeypatch.setattr("rota.admin.explain.is_confined", lambda store: True)
-    found = explanation(clocked.store, clocked._limit_registry, last.row, clocked.now())
+    found = explanation(clocked.store, clocked._core.limit_registry, last.row, clocked.now())
     assert (found.ahead, "ahead" in str(found)) == (None, False)
 
 

@@ -160,7 +160,7 @@ def test_history_can_be_switched_off() -> None:
 
 def test_a_store_without_history_runs_jobs_and_refuses_only_that(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     custom = CustomStore(memory.store)
-    monkeypatch.setattr(memory._lazy_store, "_store", custom)
+    monkeypatch.setattr(memory._core.lazy_store, "_store", custom)
     memory.pause("default")
     assert memory.resume("default")
     run(memory)

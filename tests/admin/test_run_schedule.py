@@ -14,8 +14,8 @@ def report(region: str) -> None: ...
 
 def test_the_job_is_enqueued_now_and_the_schedule_stays(app: Rota) -> None:
     app.task(report, name="report").using(priority=5, key="report").schedule("@yearly", "world")
-    assert app._schedule_registry is not None
-    app._schedule_registry.step(app.store, "worker", None)
+    assert app._core.schedule_registry is not None
+    app._core.schedule_registry.step(app.store, "worker", None)
     before = app.schedules()
     job = app.run_schedule("report")
     assert (job.row.state, job.row.priority, job.row.args) == ("queued", 5, '{"region":"world"}')

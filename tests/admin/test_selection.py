@@ -4,8 +4,8 @@ import pytest
 from click.testing import CliRunner
 
 from dashboard.shop import client_of, submit, text
-from rota import Abandon, ConfigError, Transition
-from rota.admin import Search, where
+from rota import Abandon, ConfigError, State, Transition
+from rota.admin import Search, change_matching, count_jobs, where
 from rota.cli.group import rota
 from rota.cli.loader.options import Target
 from support.app_helpers import states
@@ -60,6 +60,19 @@ def test_a_job_that_fails_after_the_count_is_spared(app, confirm):
     late = app.send("charge")
     assert "1 job spared" in confirm("delete", "failed", app.drain)
     assert app.jobs() == [late]
+
+
+def test_a_retry_of_jobs_in_sequences_spares_an_uncounted_job_on_a_later_page(app, clock, monkeypatch):
+    monkeypatch.setattr("rota.admin.bulk.BATCH_SIZE", 1)
+    oldest, *counted = (app.named("charge").using(sequence=name).enqueue() for name in "abc")
+    app.drain()
+    search = where("failed")
+    began = count_jobs(app.store, search, now=app.now()).began
+    clock.forward(1)
+    oldest.retry()
+    app.drain()
+    step = change_matching(app.store, Transition.RETRY, search, set(State), began=began, now=app.now())
+    assert (step.spared, states(oldest, *counted)) == (1, ["failed", "queued", "queued"])
 
 
 def test_a_retry_that_a_colleague_has_confirmed_too_runs_once(app, confirm):

@@ -229,13 +229,13 @@ def test_an_error_of_a_call_reaches_its_caller(batcher: AsyncBatcher) -> None:
 @pytest.mark.slow
 def test_many_callers_share_few_transactions_on_every_store(app: Rota) -> None:
     groups: list[int] = []
-    insert = app._client.batcher._insert
+    insert = app._core.client.batcher._insert
 
     def counted(given: Sequence[NewJob]) -> list[Inserted]:
         groups.append(len(given))
         return insert(given)
 
-    app._client.batcher._insert = counted
+    app._core.client.batcher._insert = counted
 
     async def caller() -> set[str]:
         return {(await app.asend("t")).id for _ in range(10)}

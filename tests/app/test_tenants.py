@@ -35,8 +35,8 @@ def app(memory, monkeypatch):
     memory.task(name="poll")(lambda: None)
     save(memory, "old", "acme")
     save(memory, "orphan", "gone")
-    memory._hooks.scope_to(lambda named: CALLER.get() or (named and Tenant(named)))
-    memory._hooks.existing_tenants = lambda tenants: tenants - {Tenant("gone")}
+    memory._core.hooks.scope_to(lambda named: CALLER.get() or (named and Tenant(named)))
+    memory._core.hooks.existing_tenants = lambda tenants: tenants - {Tenant("gone")}
     return memory
 
 
@@ -45,7 +45,7 @@ def save(app, name, tenant=None):
 
 
 def stored(app, name):
-    return schedule_names.stored_name(app._client, "poll", name)
+    return schedule_names.stored_name(app._core.client, "poll", name)
 
 
 def listed(app, *task, **selection):
@@ -104,7 +104,7 @@ def test_a_tenant_prefers_its_scoped_schedule_and_the_public_schema_the_unscoped
         assert stored(app, "old") == scoped
     assert stored(app, scoped) == scoped
     job = new("poll", context=with_tenant(None, ACME))
-    assert schedule_names.scoped_schedule(app._client, "old", job)[0] == "old"
+    assert schedule_names.scoped_schedule(app._core.client, "old", job)[0] == "old"
 
 
 def test_the_public_schema_finds_a_schedule_by_the_name_that_it_saved(app):
@@ -177,7 +177,7 @@ def test_a_name_does_not_mean_the_schedule_of_another_task(app):
 def test_a_name_that_only_deleted_tenants_share_is_ambiguous(app):
     for tenant in ("acme", "beta"):
         save(app, "daily", tenant)
-    app._hooks.existing_tenants = lambda tenants: set()
+    app._core.hooks.existing_tenants = lambda tenants: set()
     with pytest.raises(ConfigError, match="for several tenants"):
         stored(app, "daily")
 

@@ -53,7 +53,7 @@ class Site:
         self._watcher = Watcher(
             {"": self.app},
             # No worker process runs here, so a registered one would count as stalled or stuck.
-            lambda app: app._check(self.max_wait, None, ["stalled", "stuck-queue"], jobs=True, long_lived=True),
+            lambda app: app._core.check(self.max_wait, None, ["stalled", "stuck-queue"], jobs=True, long_lived=True),
             timeout=60,
             policy=Policy(120 * SECOND, 120 * SECOND),
             compose=partial(compose, host="", dashboard=None),

@@ -332,9 +332,9 @@ def test_a_search_matches_no_secret(open_shop: Callable[[str], Shop], value: str
     app = open_shop(value).app
     searches = [Search(query=each) for each in (value, f"key={value}", f"sequence=account:{value}")]
     searches += [Search(error=value), Search(text=value), Search(fair=value)]
-    found = [bool(search_jobs(app.store, each, redactor=app._redactor()).jobs) for each in searches]
+    found = [bool(search_jobs(app.store, each, redactor=app._core.redactor()).jobs) for each in searches]
     assert found == [value == HARMLESS] * len(searches)
-    assert search_jobs(app.store, Search(error="was declined"), redactor=app._redactor()).jobs
+    assert search_jobs(app.store, Search(error="was declined"), redactor=app._core.redactor()).jobs
 
 
 def test_the_store_keeps_the_true_values_except_in_errors(open_shop: Callable[[str], Shop]) -> None:
@@ -348,7 +348,7 @@ def test_the_store_keeps_the_true_values_except_in_errors(open_shop: Callable[[s
 def test_a_key_that_is_made_from_a_count_of_tokens_stays_visible() -> None:
     with Rota("memory://") as app:
         app.task(lambda max_tokens: None, name="ask", key=lambda max_tokens: max_tokens)
-        redactor = app._redactor()
+        redactor = app._core.redactor()
         assert redactor.unique_key("ask", "300") == redactor.limit_key("rate of ask by max_tokens", "300") == "300"
         assert redactor.hides_keys("rate of ask by token, max_tokens")
 

@@ -166,6 +166,13 @@ def test_computed_keys_follow_the_arguments_and_given_keys_stay(memory: Rota) ->
         assert (job.refresh().row.key, job.row.fair) == keys
 
 
+def test_a_stored_lasting_key_refuses_an_edit_after_a_deploy_has_removed_key_until(memory: Rota) -> None:
+    job = cancelled(memory.named("bill").using(key="order:7", key_until="1h").enqueue(tenant="acme", order=7))
+    billing(memory)
+    assert "enqueue a new job instead" in text(edit(client_of(memory), job, order="8"))
+    assert job.refresh().kwargs["order"] == 7
+
+
 @pytest.mark.parametrize("options", [{"key_until": "1h"}, {"replace": True}])
 def test_a_lasting_or_debounced_key_refuses_only_an_edit_that_changes_it(memory: Rota, options: dict[str, Any]) -> None:
     job, client = cancelled(billing(memory, **options).enqueue("acme", 7)), client_of(memory)

@@ -54,7 +54,7 @@ def test_anything_but_a_role_denies_every_url(memory: Rota, decision: Any, statu
     responses = [*map(client.get, READS), *(post(client, path, {"queue": "mail"}) for path in ACTIONS)]
     assert {response.status_code for response in responses} == {status}
     assert not any("Back office" in response.text for response in responses)
-    assert not memory._lazy_store.is_open
+    assert not memory._core.lazy_store.is_open
 
 
 def test_authorize_can_redirect_to_a_login(memory: Rota) -> None:

@@ -840,7 +840,7 @@ def test_the_call_that_imports_the_task_modules_is_confined(run: Callable[[str],
     run("""
 from rota import JobNotFound
 job = for_tenant("acme").enqueue("job")
-app._packages.pending += (lambda: tenants.instrument() or True,)
+app._core.packages.pending += (lambda: tenants.instrument() or True,)
 with schema_context("bolt"), raises(JobNotFound, "no job"):
     async_to_sync(app.asignal)(job.id, "go")
 """)

@@ -224,3 +224,15 @@ def test_a_job_succeeds_although_its_around_hook_hangs_on_exit_and_is_interrupte
 
     assert work(memory, t) == "succeeded"
     assert "was interrupted while exiting" in caplog.text
+
+
+def test_an_around_hook_that_raises_while_its_task_begins_a_wait_fails_the_job(memory: Rota) -> None:
+    @memory.around
+    def commit(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        finally:
+            raise OSError("the commit failed")
+
+    outcome = work(memory, memory.task(name="nap")(lambda: current_job().sleep("nap", "1h")))
+    assert outcome.startswith("failed: the task ran, but")

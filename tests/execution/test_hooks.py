@@ -199,14 +199,14 @@ def test_an_isolated_task_function_is_wrapped_in_its_own_process() -> None:
 def test_a_hook_that_an_isolated_task_functions_process_does_not_find_fails_the_attempt() -> None:
     def nested(job: CurrentJob) -> None: ...
 
-    before = hooked.app._hooks._all.copy()
+    before = hooked.app._core.hooks._all.copy()
     hooked.app.on_start(nested)
     try:
         with hooked.app as app:
             hooked.plain.enqueue()
             assert "does not register the hook" in str(app.run_one())
     finally:
-        hooked.app._hooks._all[:] = before
+        hooked.app._core.hooks._all[:] = before
     assert hooked_around.outer in [hook.function for hook in before]
 
 

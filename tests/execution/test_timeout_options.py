@@ -14,6 +14,7 @@ from execution.signalled_tasks import app, sleep, sleep_carelessly, sleep_on, sl
 from rota import ConfigError, Rota, current_job
 from rota._utils.alarm import raise_from_handler, raising_after
 from rota.execution.isolation.main import _Sender
+from rota.execution.isolation.messages import Started
 from support.workers import working
 
 
@@ -56,8 +57,8 @@ def test_a_signal_handler_raises_only_after_the_message_that_it_has_interrupted(
             written.append(pickle.loads(data))
 
     with pytest.raises(KeyError):
-        _Sender(Pipe()).send("log", "job", "line")
-    assert (written, sys.getprofile()) == ([("log", "job", "line")], None)
+        _Sender(Pipe()).send("job", Started())
+    assert (written, sys.getprofile()) == ([("job", Started())], None)
 
 
 def test_a_log_handler_cannot_swallow_an_alarm():
@@ -95,11 +96,11 @@ def test_a_signal_handler_that_logs_does_not_interleave_two_messages():
         def send_bytes(self, data):
             if not written:
                 written.append("half of the first")
-                sender.send("second", "", None)
+                sender.send("second", Started())
             written.append(pickle.loads(data)[0])
 
     sender = _Sender(Pipe())
-    sender.send("first", "", None)
+    sender.send("first", Started())
     assert written == ["half of the first", "first", "second"]
 
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 import fault_limited
 
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import QueryCall, Row
 from rota.stores.postgres import stalled
 from rota.stores.postgres.session import Transaction
 
@@ -18,7 +18,7 @@ stalled._IDLE_TIMEOUT = "1s"
 send = Transaction.send
 
 
-def freezing(exchange: Transaction, calls: Sequence[Call]) -> list[list[Row]]:
+def freezing(exchange: Transaction, calls: Sequence[QueryCall]) -> list[list[Row]]:
     results = send(exchange, calls)
     if any(name == "lock_partitions" for name, _ in calls):
         Transaction.send = send  # type: ignore[method-assign]

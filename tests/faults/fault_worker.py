@@ -91,7 +91,7 @@ def main() -> int:
         return status
     store = app.store
     for at in range(1, calls + 1):
-        app._lazy_store._store = Signalling(store, at, after)  # type: ignore[assignment]
+        app._core.lazy_store._store = Signalling(store, at, after)  # type: ignore[assignment]
         if status := Worker(app, **options).run():
             return status
     return 0

@@ -120,8 +120,8 @@ def test_workers_that_leave_while_others_are_rescued_do_not_deadlock(url: str, p
                     version="1",
                 )
                 app.store.join(row)
-                assert app._limit_registry is not None
-                app.store.admit(ClaimRequest(row.id, ("default",), limit=3, slots=3), app._limit_registry)
+                assert app._core.limit_registry is not None
+                app.store.admit(ClaimRequest(row.id, ("default",), limit=3, slots=3), app._core.limit_registry)
                 together.wait()
                 if number % 2:
                     app.store.leave(row.id)

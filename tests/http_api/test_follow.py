@@ -179,7 +179,7 @@ def test_a_stream_outlasts_an_outage_and_reports_a_deletion(memory, monkeypatch)
         async with opened(api_of(memory), f"/v1/jobs/{job.id}/events") as stream:
             await stream.shows("queued")
             with monkeypatch.context() as patch:
-                patch.setattr(type(memory._client), "rows", unavailable)
+                patch.setattr(type(memory._core.client), "rows", unavailable)
                 while len(failures) < 2:  # noqa: ASYNC110
                     await asyncio.sleep(0.01)
             await stream.shows(": keep-alive\n\n")

@@ -13,7 +13,7 @@ from support.tiny_sizes import tiny_sizes
 CORE = (
     *("claims", "plain_claims", "fences", "leases", "outcomes", "keys.unique", "limits.claims", "limits.permits"),
     "test_an_attempt_is_either_finished_or_lost",
-    "test_claims_at_once_let_in_no_more_than_may_run",
+    "test_concurrent_claims_do_not_exceed_a_concurrency_limit",
 )
 """The modules and tests that the quick tier runs on Postgres and Redis."""
 OPERATIONS = ("transfer.jobs", "transfer.lock", "transfer.workflows", "history", "stats", "worker_requests")
@@ -25,25 +25,30 @@ CHEAP_ON_POSTGRES = (
     *("transactional", "wakeups"),
     "test_a_history_swap_that_expects_another_version_changes_nothing",
     "test_an_attempt_is_either_finished_or_lost",
-    "test_claims_at_once_let_in_no_more_than_may_run",
+    "test_concurrent_claims_do_not_exceed_a_concurrency_limit",
     "test_claims_from_many_queues_are_in_order",
-    "test_each_state_has_its_own_age_and_those_without_one_stay",
+    "test_each_state_has_its_own_retention_period_and_states_without_one_are_kept",
     "test_outcome_is_kept_until_the_last_follower_is_gone",
-    "test_producers_that_race_a_job_s_end_add_one_job_for_a_lasting_key",
-    "test_sequence_goes_on_however_a_job_finishes",
+    "test_concurrent_producers_add_one_job_for_a_lasting_key_while_its_job_finishes",
+    "test_sequence_continues_after_any_final_outcome",
     "test_the_id_of_a_different_job_is_refused",
 )
 """The modules and tests whose first case is cheap on Postgres, which costs four times as much as SQLite and shares most SQL."""
 ALL_CASES = ("fences", "test_claim_passes_over_jobs_in_other_states", "test_outcome_is_kept_until_the_last_follower_is_gone")
 """Those of them in which each case checks another condition of a query."""
-FIRST_CASE = ("extremes", "races", "test_any_text_arrives", "test_all_goes_on_once_a_transfer_lock_is_lifted")
+FIRST_CASE = (
+    "extremes",
+    "races",
+    "test_a_load_keeps_any_text",
+    "test_every_write_works_again_once_the_transfer_lock_is_released",
+)
 """On SQLite and Redis the contract is cheap, except for the further cases of these."""
 SLOW = (
-    "test_a_large_turn_goes_both_ways",
+    "test_a_channel_carries_megabytes_of_arguments_and_results",
     "test_a_megabyte_of_arguments_result_and_trace_is_kept",
     "test_batches_of_thousands_go_through_every_operation",
     "test_jobs_that_need_partitions_in_opposite_orders_do_not_block_each_other",
-    "test_thousands_arrive_at_once",
+    "test_one_load_adds_thousands_of_jobs",
     "test_thousands_of_held_jobs_of_a_key_delay_no_other_keys_job",
 )
 IN_MEMORY = ("lifetime", "races", "limits.races", "wakeups")
@@ -53,17 +58,17 @@ READS = ("search", "queries", "stats")
 BOUNDED_BY_BYTES = (*READS, "inserts", "transfer.jobs", "dependencies.links", "pausing", "outcomes")
 """The modules that also run with tiny bounds on bytes."""
 ONE_BATCH = (
-    "test_a_call_takes_the_oldest_items_of_its_group_and_queue_whose_own_time_has_come",
+    "test_claim_items_takes_the_oldest_due_items_of_its_group_and_queue",
     "test_a_claim_without_reservations_waits_for_the_reserved_starts",
-    "test_a_dump_goes_on_behind_any_id",
+    "test_a_dump_continues_after_any_id",
     "test_a_missed_start_is_reserved_anew_after_all_others",
     "test_an_items_wait_begins_when_its_parents_have_ended_and_does_not_make_it_expire",
-    "test_jobs_whose_waiting_keys_others_have_by_now_keep_nothing_from_being_promoted",
-    "test_key_with_dear_jobs_gets_its_turns",
-    "test_more_partitions_than_jobs_may_be_deleted_are_pruned_at_once",
+    "test_jobs_whose_waiting_keys_were_taken_by_other_jobs_do_not_block_promotion",
+    "test_fairness_key_with_expensive_jobs_gets_its_turns",
+    "test_pruning_deletes_more_partitions_than_its_limit_on_jobs",
     "test_override_rescales_a_debt_and_keeps_the_burst",
     "test_promotion_does_not_change_when_a_job_was_due",
-    "test_reaping_takes_no_more_than_its_limit_and_comes_back_for_the_rest",
+    "test_a_rescue_takes_no_more_than_its_limit_and_reports_that_more_jobs_remain",
     "test_rescue_fails_a_last_attempt_only_if_it_started",
     "test_reserved_starts_follow_the_costs",
     "test_start_times_are_reserved_at_the_rate_of_the_key",
@@ -76,10 +81,10 @@ LARGE = (
     *SLOW,
     *("extremes", "races", "limits.races"),
     "test_a_job_behind_many_skipped_ones_is_claimed",
-    "test_a_worker_that_joins_without_the_limit_takes_what_it_held",
+    "test_a_worker_that_joins_without_the_limit_claims_the_held_jobs",
     "test_an_iterator_is_read_to_its_end_and_keeps_its_order",
     "test_fan_out_and_fan_in_beyond_one_batch",
-    "test_heavy_jobs_come_fewer_at_a_time",
+    "test_a_dump_returns_fewer_jobs_per_page_if_they_are_large",
     "test_pruning_deletes_the_expired_keys_and_no_others",
     "test_step_with_a_thousand_children_that_is_saved_again_adds_none",
 )

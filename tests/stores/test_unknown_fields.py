@@ -27,7 +27,7 @@ from rota.model.jobs import ScheduleRow
 from rota.model.workflows import Dependency
 from rota.stores.redis.records import Fields, compact_id
 from rota.testing.contract.helpers import BROKEN, MINUTE, NOW, change, claim, finish, join, new, put, queued, row, state
-from rota.testing.contract.schedules import DUE, FIRED
+from rota.testing.contract.schedules import ADVANCED, DUE
 from support.effects import conninfo_of
 from support.newer_schema import migrated
 
@@ -199,8 +199,8 @@ def test_a_pause_keeps_unknown_fields(store, later):
 def test_a_declared_schedule_keeps_unknown_fields(store, later):
     store.put_schedules([(None, DUE)])
     later.add("schedules")
-    assert store.enqueue_periodic(DUE, FIRED, new(), NOW)
-    assert store.put_schedules([(FIRED, emptied := replace(FIRED, **dict.fromkeys(NULLABLE)))]) == [True]
+    assert store.enqueue_periodic(DUE, ADVANCED, new(), NOW)
+    assert store.put_schedules([(ADVANCED, emptied := replace(ADVANCED, **dict.fromkeys(NULLABLE)))]) == [True]
     assert (store.schedules()[1], later.has("schedules")) == ([emptied], True)
 
 
@@ -214,8 +214,8 @@ def test_a_stored_schedule_keeps_unknown_fields(store, later):
     record = later.stored()
     record["colour"], record["state"]["colour"], record["job"]["colour"] = "red", "green", {"blue": None}
     later.store(record)
-    assert store.enqueue_runs([ScheduledRun(*store.stored_schedules([schedule.key]), FIRED, new())], NOW)
+    assert store.enqueue_runs([ScheduledRun(*store.stored_schedules([schedule.key]), ADVANCED, new())], NOW)
     store.change_schedule(schedule.key, lambda found, _: replace(found, stored=replace(found.stored, catch_up=1)))
     record = later.stored()
-    assert (record["state"]["next_at"], record["catch_up"]) == (FIRED.next_at, 1)
+    assert (record["state"]["next_at"], record["catch_up"]) == (ADVANCED.next_at, 1)
     assert (record["colour"], record["state"]["colour"], record["job"]["colour"]) == ("red", "green", {"blue": None})

@@ -69,8 +69,8 @@ def claimed(app: Rota, seconds: float = 60, queue: str = "default") -> tuple[str
 def admitted(app: Rota, queue: str = "default", slots: int = 1) -> tuple[str, AdmissionResult]:
     """The id of a worker that has just claimed under limits, and what it got."""
     worker = joined(app)
-    assert app._limit_registry is not None
-    return worker, app.store.admit(ClaimRequest(worker, (queue,), slots, slots), app._limit_registry, app.now())
+    assert app._core.limit_registry is not None
+    return worker, app.store.admit(ClaimRequest(worker, (queue,), slots, slots), app._core.limit_registry, app.now())
 
 
 def states(*jobs: Job[Any]) -> list[str]:

@@ -157,5 +157,7 @@ def _lose(app: Rota) -> None:
     )
     store.insert([NewJob(new_id(), "shop.export", "lost", "{}", max_attempts=1) for _ in range(2)], now=then)
     store.join(worker, now=then)
-    assert app._limit_registry is not None
-    assert len(store.admit(ClaimRequest(worker.id, ("lost",), limit=2, slots=2), app._limit_registry, now=then).claimed) == 1
+    assert app._core.limit_registry is not None
+    assert (
+        len(store.admit(ClaimRequest(worker.id, ("lost",), limit=2, slots=2), app._core.limit_registry, now=then).claimed) == 1
+    )

@@ -182,7 +182,7 @@ def test_a_job_that_receives_an_output_is_under_its_keyed_limit(memory):
 
     amount = square.enqueue(2).output
     job = bill.enqueue(7, amount)
-    assert [partition.key for partition in memory._limit_registry.partitions(job.task, job.row.args)] == ["7"]
+    assert [partition.key for partition in memory._core.limit_registry.partitions(job.task, job.row.args)] == ["7"]
     with pytest.raises(ArgumentsError, match="tenant cannot be a job's output"):
         bill.enqueue(amount, 1)
 

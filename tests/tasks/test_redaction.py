@@ -228,7 +228,7 @@ def test_keys_that_are_made_from_a_secret_are_hidden(memory, key, shown):
     memory.drain()
     redactor = Redactor(memory.tasks)
     assert JobSecrets(redactor, row_of(memory, held)).job().fair == shown
-    assert shown in str(memory._client.explain(held.id, redactor))
+    assert shown in str(memory._core.client.explain(held.id, redactor))
     assert Redactor().hides_keys("call by token")
 
 

@@ -47,19 +47,19 @@ def test_a_key_is_hidden_if_any_of_its_arguments_is_secret(app, count, position)
     held = held_job(app, names_with_one_secret(random.Random(f"{count} {position}"), count, position), name="partner")
     redactor = Redactor(app.tasks)
     assert JobSecrets(redactor, held.row).job().fair == REDACTED
-    assert SECRET not in str(app._client.explain(held.id, redactor))
+    assert SECRET not in str(app._core.client.explain(held.id, redactor))
 
 
 @pytest.mark.parametrize("position", range(3))
 def test_without_the_tasks_code_a_limits_default_name_shows_that_its_key_is_secret(app, position):
     held = held_job(app, names_with_one_secret(random.Random(position), 3, position))
-    assert SECRET not in str(app._client.explain(held.id, Redactor()))
+    assert SECRET not in str(app._core.client.explain(held.id, Redactor()))
 
 
 def test_a_key_of_several_plain_arguments_is_shown(app):
     held, redactor = held_job(app, PLAIN_NAMES), Redactor(app.tasks)
     assert JobSecrets(redactor, held.row).job().fair == held.row.fair
-    assert SECRET in str(app._client.explain(held.id, redactor))
+    assert SECRET in str(app._core.client.explain(held.id, redactor))
 
 
 def test_only_the_secret_is_hidden_at_any_position_and_depth_of_a_call(app):

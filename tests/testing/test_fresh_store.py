@@ -78,14 +78,14 @@ def test_a_fresh_store_can_be_a_sqlite_file(shop: Shop, tmp_path: Path) -> None:
 
 def test_the_options_of_the_apps_own_store_are_ignored(tmp_path: Path) -> None:
     app = Rota("postgresql://nobody@/none?host=/nowhere", schema="jobs")
-    own = app._lazy_store
+    own = app._core.lazy_store
     with fresh_store(app, f"sqlite:///{tmp_path / 'fresh.db'}"):
         connection = sqlite3.connect(tmp_path / "fresh.db")
         app.named("elsewhere").using(connection=connection).enqueue()  # which looks for itself whether it can be opened
         connection.commit()
         connection.close()
         assert len(enqueued(app)) == 1
-    assert app._lazy_store is own
+    assert app._core.lazy_store is own
 
 
 def test_a_store_with_jobs_is_refused(shop: Shop, tmp_path: Path) -> None:

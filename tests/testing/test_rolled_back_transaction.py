@@ -37,7 +37,7 @@ from testing.test_enqueued_in_transaction import _plain
 def app(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Rota]:
     with ready_url(request.param, request, tmp_path) as url, fresh_store(Rota("memory://"), url, clock=Clock()) as app:
         yield app
-        assert (app.jobs(), app._lazy_store.discards) == ([], [])  # type: ignore[attr-defined]
+        assert (app.jobs(), app._core.lazy_store.discards) == ([], [])  # type: ignore[attr-defined]
 
 
 def database(app: Rota) -> str:

@@ -13,6 +13,7 @@ from rota import Rota
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import CANCELLED, LOST, SHUTDOWN, TIMED_OUT, Attempt, Phase
 from rota.execution.isolation.child import mirror
+from rota.execution.isolation.messages import QueueAwaited
 from rota.execution.limits.rates import Reservation
 from rota.execution.outcomes import not_started
 from rota.model import Claimed
@@ -56,7 +57,7 @@ def test_an_attempt_that_never_started_ends_with_the_reason_of_its_stop(attempt:
 
 def test_a_wait_in_an_isolated_process_is_noted(attempt: Attempt) -> None:
     before = monotonic()
-    mirror(attempt, "awaited_queue", "video")
+    mirror(attempt, QueueAwaited("video"))
     assert attempt.job_wait is not None
     assert attempt.job_wait.polled_at >= before
     assert attempt.job_wait.queue == "video"

@@ -78,5 +78,5 @@ def test_starts_under_a_keys_overridden_rate_are_spaced_with_a_margin(store_url)
         app.set_limit("api", "20/s", key="big")
         task.enqueue_many([("big",), ("big",)])
         request = ClaimRequest(join(app.store, NOW, tasks=["call"]), ("default",), 2, slots=2, starts=2)
-        first, second = sorted(app.store.admit(request, WithMargins(app._limit_registry)).starts.starts.values())
+        first, second = sorted(app.store.admit(request, WithMargins(app._core.limit_registry)).starts.starts.values())
     assert second - first == 51_250

@@ -54,8 +54,8 @@ def test_held_jobs_of_an_undeclared_queue_keep_their_priority(app: Rota) -> None
     send.using(priority=9).enqueue("blocker")
     jobs = [send.enqueue("low") for _ in range(3)] + [send.using(queue="x", priority=5).enqueue("high") for _ in range(3)]
     other = join_worker(app.store, "send", now=None)
-    assert app._limit_registry is not None
-    found = app.store.admit(ClaimRequest(other, ("default", "x"), limit=10, slots=10), app._limit_registry)
+    assert app._core.limit_registry is not None
+    found = app.store.admit(ClaimRequest(other, ("default", "x"), limit=10, slots=10), app._core.limit_registry)
     assert (len(found.claimed), found.held) == (1, 6)
     [blocker] = found.claimed
     app.store.finish(other, [Completion(blocker.id, blocker.claim, Succeeded(), permits=found.permits[blocker.id])])

@@ -40,7 +40,7 @@ def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: typ
         app.task(name="tick")(lambda: None).schedule("* * * * * *")
         app.drain()
         clock.move(2)
-        app._lazy_store._store = Faulty(app.store, plan)
+        app._core.lazy_store._store = Faulty(app.store, plan)
         with working(app):
             eventually(lambda: app.schedules()[0].last_at == app.now())
         assert plan.happened.is_set()
@@ -55,7 +55,7 @@ def test_between_scheduled_runs_a_worker_polls_seldom_and_writes_nothing(operati
         task = app.task(name="seldom")(lambda: None)
         task.schedule("0 0 * feb mon#5")
         app.drain()
-        app._lazy_store._store = Faulty(app.store, plan)
+        app._core.lazy_store._store = Faulty(app.store, plan)
         began = time.monotonic()
         with working(app, poll=0.05):
             task.using(delay=0.3).enqueue().wait(60)

@@ -101,7 +101,7 @@ def test_a_store_call_that_fails_once_loses_no_job(
     faulty = Faulty(true, plan)
     if operation == "reconcile":  # a worker reconciles only after it has lost a reply
         faulty = Faulty(faulty, Plan(operation="answered", on=1, error=StoreUnavailable("the reply was lost"), after=True))  # type: ignore[arg-type]
-    app._lazy_store._store = faulty  # type: ignore[assignment]
+    app._core.lazy_store._store = faulty  # type: ignore[assignment]
     try:
         with working(app, concurrency=2, lease=6, poll=0.2):
             for job in jobs[:10]:
@@ -112,7 +112,7 @@ def test_a_store_call_that_fails_once_loses_no_job(
             if operation != "leave":  # which the worker calls when it stops
                 assert plan.happened.wait(PATIENCE)
     finally:
-        app._lazy_store._store = true
+        app._core.lazy_store._store = true
     assert plan.happened.is_set()
     done = account(app, [job.id for job in jobs], execution_log)
     assert done.states == {State.SUCCEEDED: 41}
@@ -150,13 +150,13 @@ def test_an_outcome_that_the_store_rejects_does_not_end_the_worker(app: Rota) ->
 
     jobs = quick.enqueue_many([(number,) for number in range(20)])
     true = app.store
-    app._lazy_store._store = Picky(true, Plan(operation="none", on=0, error=RuntimeError(), after=False))  # type: ignore[assignment]
+    app._core.lazy_store._store = Picky(true, Plan(operation="none", on=0, error=RuntimeError(), after=False))  # type: ignore[assignment]
     try:
         with working(app, concurrency=4):
             for job in jobs:
                 job.wait(PATIENCE)
     finally:
-        app._lazy_store._store = true
+        app._core.lazy_store._store = true
     assert [number for number, job in enumerate(jobs) if job.refresh().status != State.SUCCEEDED] == [7]
     assert (jobs[7].status, jobs[8].result()) == (State.FAILED, 8)
     assert jobs[7].row.result is None
@@ -207,7 +207,7 @@ def test_a_stop_waits_for_an_unavailable_store_until_the_shutdown_timeout(
         go.wait(PATIENCE)
 
     true = app.store
-    app._lazy_store._store = Unavailable(true, gone, refused)  # type: ignore[assignment]
+    app._core.lazy_store._store = Unavailable(true, gone, refused)  # type: ignore[assignment]
     worker = Worker(app, shutdown_timeout=PATIENCE if comes_back else 1.5)
     try:
         worker.start()
@@ -222,6 +222,6 @@ def test_a_stop_waits_for_an_unavailable_store_until_the_shutdown_timeout(
         worker.stop()
         assert time.monotonic() - before < PATIENCE
     finally:
-        app._lazy_store._store = true
+        app._core.lazy_store._store = true
     assert len(caplog.records) < 40, caplog.text
     assert job.refresh().status is (State.SUCCEEDED if comes_back else State.RUNNING)

@@ -80,7 +80,7 @@ class PollRecorder:
 
 def test_an_idle_worker_keeps_polling_at_its_interval(app: Rota) -> None:
     recorder = PollRecorder(app.store, [])
-    app._lazy_store._store = recorder  # type: ignore[assignment]
+    app._core.lazy_store._store = recorder  # type: ignore[assignment]
     with working(app, poll=0.05):
         eventually(lambda: any(row.asleep for row in app.workers()))
         recorder.polls.clear()

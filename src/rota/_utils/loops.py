@@ -52,7 +52,7 @@ def call_outside_loop(call: Callable[[], T]) -> T:
         return pool.submit(call).result()
 
 
-class Call(Generic[T]):
+class ScheduledCoroutine(Generic[T]):
     """A coroutine that any thread can schedule on a loop. Its exceptions, even `SystemExit`, never reach the loop."""
 
     def __init__(self, loop: AbstractEventLoop, coroutine: Coroutine[Any, Any, T]) -> None:
@@ -116,7 +116,7 @@ class EventLoop:
 
     def run(self, coroutine: Coroutine[Any, Any, T], context: Context) -> T:
         """Run the coroutine to completion in this context. Ctrl+C cancels it and is raised once it has ended."""
-        call = Call(self.get(), coroutine)
+        call = ScheduledCoroutine(self.get(), coroutine)
         call.schedule(context)
         try:
             self._wait(call)
@@ -129,7 +129,7 @@ class EventLoop:
     def close(self, timeout: float) -> None:
         """Close the loop if Rota created it, waiting at most `timeout` seconds."""
 
-    def _wait(self, call: Call[Any]) -> None:
+    def _wait(self, call: ScheduledCoroutine[Any]) -> None:
         while not call.done.wait(_POLL_INTERVAL):
             if call.loop.is_closed() and not call.done.is_set():
                 raise RuntimeError("the event loop was closed while a job or hook was running on it")
@@ -235,7 +235,7 @@ class CallerLoop(EventLoop):
         self._turn = threading.Condition()
         self._running = False
 
-    def _wait(self, call: Call[Any]) -> None:
+    def _wait(self, call: ScheduledCoroutine[Any]) -> None:
         from asyncio import CancelledError
 
         with self._turn:
@@ -256,7 +256,7 @@ class CallerLoop(EventLoop):
                 self._running = False
                 self._turn.notify_all()
 
-    def _notify_when_done(self, call: Call[Any]) -> None:
+    def _notify_when_done(self, call: ScheduledCoroutine[Any]) -> None:
         def notify(_task: object) -> None:
             with self._turn:
                 self._turn.notify_all()
@@ -265,7 +265,7 @@ class CallerLoop(EventLoop):
         call.task.add_done_callback(notify)
 
 
-async def _ended(call: Call[Any]) -> None:
+async def _ended(call: ScheduledCoroutine[Any]) -> None:
     from asyncio import wait
 
     assert call.task is not None

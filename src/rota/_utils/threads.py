@@ -5,7 +5,7 @@ from __future__ import annotations
 import sys
 import threading
 from collections import deque
-from collections.abc import Awaitable, Callable, Coroutine
+from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextlib import suppress
 from contextvars import copy_context
 from functools import partial
@@ -89,8 +89,8 @@ class SerialThread:
             report(threading.current_thread() if is_last else None)
 
 
-def run_to_end(coroutine: Coroutine[Any, Any, T]) -> T:
-    """Run a coroutine that never yields, so that blocking code can share it."""
+def run_to_end(coroutine: Coroutine[Any, Any, T] | Generator[Any, Any, T]) -> T:
+    """Run a coroutine or generator that never yields, so that blocking code can share it."""
     try:
         coroutine.send(None)
     except StopIteration as end:

@@ -11,7 +11,7 @@ from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError, NotSupported
 from rota.model import TaskRow
 from rota.rules.options import Options, stored_options
-from rota.stores.transactions import arun_steps, async_adapter, run_steps, sync_adapter
+from rota.stores.transactions import arun_queries, async_adapter, run_queries, sync_adapter
 from rota.stores.transactions.locks import aconnection_lock, connection_lock
 from rota.tasks.app_protocol import App
 
@@ -44,7 +44,7 @@ class TaskDefaults:
         with suppress(ConfigError, NotSupported):  # the enqueue reports an unsuitable connection
             if (adapter := sync_adapter(connection, "enqueue")).system == "postgresql":
                 with connection_lock(adapter.native):
-                    if (rows := run_steps(store, adapter, enqueue.declared_steps(store, name))) is not None:
+                    if (rows := run_queries(store, adapter, enqueue.declared_queries(store, name))) is not None:
                         return self._remember(name, next(iter(rows), None))
         return self._remember(name, store.declared(name))
 
@@ -57,7 +57,7 @@ class TaskDefaults:
         with suppress(ConfigError, NotSupported):
             if (adapter := async_adapter(connection, "enqueue")).system == "postgresql":
                 async with aconnection_lock(adapter.native):
-                    if (rows := await arun_steps(store, adapter, enqueue.declared_steps(store, name))) is not None:
+                    if (rows := await arun_queries(store, adapter, enqueue.declared_queries(store, name))) is not None:
                         return self._remember(name, next(iter(rows), None))
         return self._remember(name, await self._in_thread(lambda: store.declared(name)))
 

@@ -25,7 +25,7 @@ _WRAPPED = "_rota_ends_once"
 _Limit = Callable[[], AbstractContextManager[Any]]
 
 
-class Run:
+class TracedMessage:
     """One message in the tracer.
 
     The contexts of `stoppable` and `soft_limit` span `before_start` and the task function. They must not interrupt the rest of
@@ -114,7 +114,7 @@ class Run:
         return Ended(f"the worker has ended this attempt of {self.task.name}[{self.id}]")
 
 
-_current: ContextVar[Run | None] = ContextVar("rota_celery_run", default=None)
+_current: ContextVar[TracedMessage | None] = ContextVar("rota_celery_run", default=None)
 
 
 def check() -> None:
@@ -150,29 +150,29 @@ def _wrap(owner: Any, name: str, around: Callable[..., Any]) -> None:
     setattr(owner, name, wrapper)
 
 
-def _call(run: Run, owner: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _call(run: TracedMessage, owner: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     is_tracers = not run.called and owner in (run.task, type(run.task))
     return run.call(function, *args, **kwargs) if is_tracers else function(*args, **kwargs)
 
 
-def _before_start(run: Run, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _before_start(run: TracedMessage, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     is_tracers = not run.called and args[:1] == (run.id,)
     return run.before_start(function, *args, **kwargs) if is_tracers else function(*args, **kwargs)
 
 
-def _replace(run: Run, task: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _replace(run: TracedMessage, task: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     if task.request.id == run.id:  # the replacement inherits the callbacks
         run.lift_soft_limit()
         run.claim_end()
     return function(*args, **kwargs)
 
 
-def _store_result(run: Run, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _store_result(run: TracedMessage, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     run.check()
     return function(*args, **kwargs)
 
 
-def _mark_as_failure(run: Run, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
+def _mark_as_failure(run: TracedMessage, _: Any, function: Callable[..., Any], args: Any, kwargs: Any) -> Any:
     if args[1:2] == (run.id,):  # also for an error before the task function, as in `before_start`
         run.claim_end()
     return function(*args, **kwargs)

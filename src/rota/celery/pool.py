@@ -31,9 +31,9 @@ from rota.celery.event_log import sender_at
 from rota.celery.runner import NOT_LOADED, Runner
 from rota.celery.settings import required_url, settings_of
 from rota.execution.attempt import CANCELLED, Attempt
-from rota.execution.isolation import fork_server, native_threads, task_loader
+from rota.execution.isolation import fork_server, native_threads
 from rota.execution.isolation.child import StopSignal, stop_signal
-from rota.execution.isolation.main import Terminated, before_exit, raise_on_stop, relay
+from rota.execution.isolation.main import Terminated, this_process
 from rota.stores.shared.lifecycle import close_unused
 
 log = logging.getLogger("rota")
@@ -155,7 +155,7 @@ def named_app(celery: Any) -> Rota | None:
 def _load_or_exit(options: _Options) -> Rota:
     """Load the application in a pool process. A half-imported one, such as Django's, would fail every task that followed."""
     try:
-        billiard.process.current_process().index = index = task_loader.process_index
+        billiard.process.current_process().index = index = this_process.index
         billiard.process.current_process().name = multiprocessing.current_process().name = f"ForkPoolWorker-{index + 1}"
         celery, rota = _inherited[0] if _inherited else _import(options)
         _initialize(celery, options)
@@ -192,13 +192,13 @@ def _initialize(celery: Any, options: _Options) -> None:
     celery.set_current()
     for name, error in (("SIGTERM", Terminated), ("SIGUSR1", SoftTimeLimitExceeded)):
         if sys.platform != "win32":
-            raise_on_stop(signal.Signals[name], error)
+            this_process.raise_on_stop(signal.Signals[name], error)
     celery.loader.init_worker_process()
     signals.worker_process_init.send(sender=hostname)
     enable_own_loggers()
-    sender_at(required_url(celery)).relay = relay
+    sender_at(required_url(celery)).relay = this_process.relay
     threading.Thread(target=_close_unused_connections, name="rota-celery-connections", daemon=True).start()
-    before_exit.append(partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0))
+    this_process.before_exit.append(partial(signals.worker_process_shutdown.send, sender=hostname, pid=os.getpid(), exitcode=0))
 
 
 def _close_unused_connections() -> None:

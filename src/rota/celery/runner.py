@@ -45,9 +45,8 @@ from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
 from rota.errors import StoreUnavailable
 from rota.execution.attempt import Attempt, Ended
-from rota.execution.isolation import main as pool_process
 from rota.execution.isolation.child import ChildDied
-from rota.execution.isolation.main import Terminated
+from rota.execution.isolation.main import Terminated, this_process
 from rota.execution.limits.start_times import decline_start
 from rota.model import Cause, Filter
 from rota.model.control import Discard, Suspend, find_job_control
@@ -171,7 +170,7 @@ class Runner:
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
         job, first = current_job(), _message_of(task, arguments)
         revoked = None
-        if (findings := pool_process.given) is not None:
+        if (findings := this_process.given) is not None:
             revoked = findings[0]
             events.set_monitored(self._url, findings[1])
         try:
@@ -199,7 +198,7 @@ class Runner:
         current = publisher.Running(self._url, message)
         publisher.running.set(current)
         limits = partial(self._stoppable, attempt), partial(self._soft_limit, task, request)
-        run = completion.Run(self._url, attempt, task, request.id, *limits)
+        run = completion.TracedMessage(self._url, attempt, task, request.id, *limits)
         try:
             with nullcontext() if self._isolated else worker_state.Active(job.id, task.name, lambda: request), run.guarding():
                 events.of_task(request, "started")
@@ -258,7 +257,7 @@ class Runner:
         soft = request.time_limits[1] or task.soft_time_limit or self._default_soft_limit
         return raising_after(soft, SoftTimeLimitExceeded) if soft and self._isolated else nullcontext()
 
-    def _trace(self, task: Any, message: Message, request: Any, run: completion.Run) -> tuple[str, Any]:
+    def _trace(self, task: Any, message: Message, request: Any, run: completion.TracedMessage) -> tuple[str, Any]:
         """Run the task, and return its Celery state and the exception behind that."""
         if (tracer := self._tracers.get(task.name)) is None:
             completion.prepare(task)

@@ -84,7 +84,7 @@ class _LocalResult(TaskResult):  # type: ignore[misc]
         return Output((self.id,), frozenset([self.task.module_path]), many=False, clients=(self,))
 
 
-class _Run:
+class _ImmediateResources:
     """Owns the per-job resources of one immediate call."""
 
     interrupted = False
@@ -130,11 +130,11 @@ def _cancelled(task: Any, parent: _LocalResult) -> Any:
 
 def _with_resources(task: Any) -> Any:
     def run(*args: Any, **kwargs: Any) -> Any:
-        with _savepoint() or _Run(task).scope(blocking=True):
+        with _savepoint() or _ImmediateResources(task).scope(blocking=True):
             return task.func(*args, **kwargs)
 
     async def arun(*args: Any, **kwargs: Any) -> Any:
-        async with _Run(task).scope(blocking=False):
+        async with _ImmediateResources(task).scope(blocking=False):
             return await task.func(*args, **kwargs)
 
     return async_to_sync(arun) if iscoroutinefunction(task.func) else run

@@ -82,7 +82,7 @@ def keep_error(attempt: ReportedAttempt, raised: Raised) -> None:
         attempt.error = replace(attempt.error or NO_ERROR, raised=raised)
 
 
-def keep_remote_error(attempt: ReportedAttempt, remote: RemoteError) -> None:
+def keep_remote_error(attempt: ReportedAttempt, remote: RemoteError | None) -> None:
     """Keep the exception that the attempt's isolated process has reported."""
     attempt.error = replace(attempt.error or NO_ERROR, remote=remote)
 

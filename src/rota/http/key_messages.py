@@ -12,7 +12,7 @@ from rota.admin.messages.inbox import check_message
 from rota.codec.untyped import raw_json
 from rota.errors import ConfigError
 from rota.http.context import Context, respond
-from rota.http.enqueue import AnyTask, Call, new_job, requested_task, split_calls
+from rota.http.enqueue import AnyTask, RequestedJob, new_job, requested_task, split_calls
 from rota.http.problems import HttpError
 from rota.http.scopes import scoped_name
 from rota.http.signal_routes import refuse_mismatch, refuse_placeholder
@@ -25,7 +25,7 @@ class MessageCall(msgspec.Struct, forbid_unknown_fields=True):
     """A message, with the job to enqueue if none has its key."""
 
     name: str
-    job: Call
+    job: RequestedJob
     value: Raw = Raw(b"null")
     id: str | None = None
     id_until: float | str = ID_UNTIL

@@ -20,7 +20,7 @@ from rota.model.control import Abandon, find_job_control
 from rota.stores.base import Store
 from rota.stores.base.dialect import postgres_state
 from rota.stores.lazy import LazyStore
-from rota.stores.sql.transactional import keeps_snapshot_steps
+from rota.stores.sql.transactional import keeps_snapshot_queries
 from rota.stores.transactions import adapter_for
 from rota.stores.transactions.adapter import RowChanges, Watch
 from rota.stores.transactions.declared import AfterCommit, DeclaredConnection
@@ -199,7 +199,7 @@ class OpenTransaction:
     async def _keeps_snapshot(self) -> bool:
         if not self.joins or self._connection is None or self._store is None:
             return False
-        return await self._connection.execute(self._store, keeps_snapshot_steps())
+        return await self._connection.execute(self._store, keeps_snapshot_queries())
 
     async def _wait_for_kept_connection(self, interrupted: BusyConnection) -> None:
         """Do not call the function while it may get the connection of interrupted work.
@@ -383,7 +383,7 @@ class OpenTransaction:
             if record is not None:
                 await record.before_commit(blocking=blocking, joins=self.joins)
                 if self.joins and connection is not None and self._store is not None:
-                    await connection.execute(self._store, record.steps())
+                    await connection.execute(self._store, record.queries())
         except Exception as raised:
             if isinstance(raised, StoreError) and postgres_state(raised) == _READ_ONLY:
                 raise ResourceError(

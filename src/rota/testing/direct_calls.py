@@ -61,7 +61,7 @@ def fake_job(
         new_id(), task, "default", "{}", attempt, 0, max_attempts, due=machine_now(), version=check_version(version)
     )
     record = FakeJob(claimed.id)
-    with as_current(CurrentJob(claimed, _Attempt(claimed, record, signals or {}, messages or {}))), suppress(Continue):
+    with as_current(CurrentJob(claimed, _FakeAttempt(claimed, record, signals or {}, messages or {}))), suppress(Continue):
         yield record
 
 
@@ -88,7 +88,7 @@ class FakeJob:
     """The positional and the keyword arguments of `continue_as_new`, if the task called it."""
 
 
-class _Attempt:
+class _FakeAttempt:
     """Stands in for an attempt and for its step runner."""
 
     started_at: Micros | None = None
@@ -129,7 +129,7 @@ class _Attempt:
     async def afinish_within(self, connection: object, result: object) -> None:
         self.finish_within(connection, result)
 
-    def steps(self) -> _Attempt:
+    def steps(self) -> _FakeAttempt:
         return self
 
     def step_attempt(self) -> int | None:

@@ -43,7 +43,7 @@ def succeeded(app: Rota, task: str, seconds: float, queue: str = "default") -> N
 
 
 def admit(app: Rota, slots: int = 2) -> None:
-    app.store.admit(ClaimRequest(joined(app, WEEK), ("default",), slots, slots), app._limit_registry, app.now())
+    app.store.admit(ClaimRequest(joined(app, WEEK), ("default",), slots, slots), app._core.limit_registry, app.now())
 
 
 def problems(app: Rota) -> list[Problem]:
@@ -55,7 +55,7 @@ def found(app: Rota) -> list[tuple[str, str | None]]:
 
 
 def explained(app: Rota, job: Job[Any]) -> str:
-    return str(explanation(app.store, app._limit_registry, job.refresh().row, app.now(), app.tasks))
+    return str(explanation(app.store, app._core.limit_registry, job.refresh().row, app.now(), app.tasks))
 
 
 @pytest.mark.parametrize(

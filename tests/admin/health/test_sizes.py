@@ -115,7 +115,7 @@ def test_a_task_whose_usual_failure_rate_is_not_read_is_judged_as_one_that_never
     totals = dict.fromkeys("ab", Activity(succeeded=1_000, failed=1_000))
     clocked.task(name="other")(lambda: None).enqueue()
     clocked.drain()
-    reported = _failing_tasks(clocked.store, tasks, totals, now, clocked._redactor())
+    reported = _failing_tasks(clocked.store, tasks, totals, now, clocked._core.redactor())
     assert [each.task for each in reported if each.severity == "critical"] == ["b"]
 
 

@@ -175,6 +175,15 @@ def test_a_deploy_may_add_fields_that_are_empty_by_default(define):
     assert [StepArguments(print, [each], {}).match(saved) for each in orders] == [True, False, False]
 
 
+def test_a_new_field_that_is_emptied_after_the_call_does_not_make_the_digest_match():
+    old = make_dataclass("Order", [("id", int)])
+    new = make_dataclass("Order", [("id", int), ("tags", list, field(default_factory=list))])
+    changed = new(id=1, tags=["gift"])
+    arguments = StepArguments(print, [changed], {})
+    changed.tags.clear()
+    assert not arguments.match(digest(old(id=1)))
+
+
 def order(vat=..., **more):
     """Return a record class with an `id`, a `vat` and more fields, given their defaults."""
     fields = [(name, object) if each is ... else (name, object, each) for name, each in {"id": ..., "vat": vat, **more}.items()]

@@ -278,8 +278,8 @@ def options():
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):
         jobs = [app.get(each.enqueue().id) for each in (tasks.echo, tasks.flaky, tasks.too_slow)]
         assert [job.max_attempts for job in jobs] == [7, 3, 2]
-        assert "shop.tasks.too_slow" in dict(app._limit_registry.concurrency_limits)
-    assert app._limit_registry.concurrency_limits == []
+        assert "shop.tasks.too_slow" in dict(app._core.limit_registry.concurrency_limits)
+    assert app._core.limit_registry.concurrency_limits == []
 
     changed = {"defaults": {"retry": "0s"}, "tasks": {"shop.tasks.count_orders": {"at_most_once": True}}}
     with override_settings(TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": changed}}):

@@ -5,9 +5,9 @@ from __future__ import annotations
 import msgspec
 
 from rota.rules.steps.names import GATHER, SEEN, stored_name
-from rota.rules.steps.replay import TOP, FailedTry, Mark, ReplayState, StoredError, began, ended, read_replay_state
+from rota.rules.steps.replay import TOP, FailedCall, Mark, ReplayState, StoredError, began, ended, read_replay_state
 
-ERROR, CANCELLED = FailedTry([("builtins", "OSError")], "no"), FailedTry([("asyncio", "CancelledError")], "", cancelled=True)
+ERROR, CANCELLED = FailedCall([("builtins", "OSError")], "no"), FailedCall([("asyncio", "CancelledError")], "", cancelled=True)
 
 
 def read_links(*links: tuple[str, object]) -> ReplayState:
@@ -36,7 +36,7 @@ def test_only_what_precedes_the_first_concurrent_run_is_unordered() -> None:
 
 def test_an_error_that_was_saved_late_follows_the_steps_that_it_names() -> None:
     found = read_links(
-        ("a", 1), ("b", 1), ("c", 1), (ended("d", 0), FailedTry([("builtins", "OSError")], "no", after=["a", "b"]))
+        ("a", 1), ("b", 1), ("c", 1), (ended("d", 0), FailedCall([("builtins", "OSError")], "no", after=["a", "b"]))
     )
     assert (order(found), ended("d", 0) in found.unordered) == (["a", "b", ended("d", 0), "c"], False)
 
@@ -104,7 +104,7 @@ def test_a_value_is_stored_under_its_name_and_other_tags_are_no_events() -> None
 
 
 def test_an_error_keeps_its_position_if_the_steps_that_it_names_are_gone() -> None:
-    found = read_links(("a", 1), (ended("b", 0), FailedTry([("builtins", "OSError")], "no", after=["gone"])))
+    found = read_links(("a", 1), (ended("b", 0), FailedCall([("builtins", "OSError")], "no", after=["gone"])))
     assert order(found) == ["a", ended("b", 0)]
 
 

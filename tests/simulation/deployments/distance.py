@@ -14,7 +14,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
 from rota.model import AdmissionResult
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import QueryCall, Row
 from rota.stores.sql.database import Database, Send
 from rota.stores.sql.limits import store as sql_limits
 from rota.stores.sql.limits.admit import admit_jobs
@@ -53,7 +53,7 @@ class _DistantDatabase:
 
     def _run(self, transaction: Transaction) -> ClaimStep:
         def counted(send: Send) -> Send:
-            def send_and_count(calls: Sequence[Call]) -> list[list[Row]]:
+            def send_and_count(calls: Sequence[QueryCall]) -> list[list[Row]]:
                 self._sends += 1
                 return send(calls)
 

@@ -152,7 +152,7 @@ def test_the_dispatcher_wakes_for_each_timeout_and_exits_when_every_slot_is_hung
 def test_a_waiting_job_is_released_within_two_checks_after_its_limit_has_shrunk(parts):
     worker = parts(concurrency=Limit(100, name="wide"))
     worker.task.enqueue_many([()] * 2)
-    admitted = worker.store.admit(ClaimRequest(worker.id, ("default",), 2, slots=2), worker.app._limit_registry, None)
+    admitted = worker.store.admit(ClaimRequest(worker.id, ("default",), 2, slots=2), worker.app._core.limit_registry, None)
     worker.slots.add(attempts := worker.fetcher.attempts(admitted.claimed, worker.id, admitted.permits))
     dispatch(worker)
     assert [worker.row(each).state for each in attempts] == [State.RUNNING] * 2

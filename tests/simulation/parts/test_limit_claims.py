@@ -29,7 +29,7 @@ class Claims(LimitClaims):
             worker.completer.mark_sent(id)
 
         used = (worker.link, worker.slots, worker.fetcher, worker.limit_requests, worker.poller, worker.completer)
-        super().__init__(worker.app, worker.app._limit_registry, *used, send=send, accept=lambda: None)
+        super().__init__(worker.app, worker.app._core.limit_registry, *used, send=send, accept=lambda: None)
         worker.limit_requests.features = ChannelFeatures.of(channel)
 
 
@@ -196,13 +196,13 @@ def test_only_jobs_under_a_rate_decide_how_many_reserve_a_start_for_one_slot(par
     worker.sleep(1)
     paced.start_clock()
     worker.sleep(0.009)
-    Pacer(worker.slots, worker.app._limit_registry).observe([paced, slow])
+    Pacer(worker.slots, worker.app._core.limit_registry).observe([paced, slow])
     assert (slow.took > SECOND, worker.slots.deferred_per_slot) == (True, 5)
 
 
 def test_the_limits_of_waiting_jobs_are_checked_ten_times_a_second(parts):
     worker = parts(concurrency=100)
-    check = PrefetchCheck(worker.slots, worker.link, worker.app._limit_registry, worker.app.now)
+    check = PrefetchCheck(worker.slots, worker.link, worker.app._core.limit_registry, worker.app.now)
     check.check()
     assert check.next_at == pytest.approx(monotonic() + 0.1)
 
@@ -218,7 +218,7 @@ def test_a_permit_is_not_handed_over_where_a_job_needs_several(parts):
 def test_a_full_limit_ends_prefetching_and_claiming(parts):
     worker = parts(slots=5, concurrency=4)
     worker.task.enqueue_many([()] * 5)
-    claims, limits = Claims(worker), worker.app._limit_registry
+    claims, limits = Claims(worker), worker.app._core.limit_registry
     assert worker.fetcher.limit_prefetch.may_prefetch(limits)
     claims.exchange(CHANNEL, worker.id)
     assert (len(worker.started), worker.fetcher.limit_prefetch.may_prefetch(limits), worker.poller.asleep) == (4, False, True)

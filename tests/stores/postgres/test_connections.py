@@ -12,7 +12,7 @@ import pytest
 from rota.errors import StoreUnavailable
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.postgres import stalled
 from rota.stores.sql.database import Send
 from rota.testing.contract.channel_helpers import notified
@@ -101,7 +101,7 @@ def test_a_worker_frozen_in_a_claim_delays_others_only_briefly(
 ) -> None:
     """A process that is stopped, or whose machine is gone, sends nothing more while it holds a partition's lock."""
     monkeypatch.setattr(stalled, "_IDLE_TIMEOUT", "300ms")
-    lock_partition: list[Call] = [("lock_partitions", {"ids": [], "partitions": '[["partner",""]]'})]
+    lock_partition: list[QueryCall] = [("lock_partitions", {"ids": [], "partitions": '[["partner",""]]'})]
     locked, woken = threading.Event(), threading.Event()
     events: list[str] = []
     frozen = database_of(open_store(store_url))

@@ -23,7 +23,7 @@ from rota.stores.base import Store
 from rota.stores.base.dialect import Row
 from rota.stores.postgres import health, ranges
 from rota.stores.postgres.pool import PlanMode
-from rota.stores.sql.database import Run, execute
+from rota.stores.sql.database import RunQuery, execute
 from rota.testing.contract.channel_helpers import notified
 from rota.testing.contract.helpers import NOW
 from rota.testing.limit_cases import DeclaredLimits
@@ -90,7 +90,7 @@ def test_a_statement_whose_rows_nobody_reads_takes_no_round_trip(store: Store) -
 def test_commands_run_in_order_before_the_next_query(store: Store, count: int) -> None:
     store.insert(jobs := [job() for _ in range(count + 1)])
 
-    def delete_all_but_one(run: Run) -> list[Row]:
+    def delete_all_but_one(run: RunQuery) -> list[Row]:
         for each in jobs[1:]:
             execute(run, "delete_waiting", {"ids": [each.id]})
         return run("unfinished_ids", {"ids": [each.id for each in jobs]})
@@ -101,7 +101,7 @@ def test_commands_run_in_order_before_the_next_query(store: Store, count: int) -
 def test_a_command_that_fails_with_the_commit_rolls_the_transaction_back(store: Store) -> None:
     store.insert([kept := job()])
 
-    def fail(run: Run) -> None:
+    def fail(run: RunQuery) -> None:
         execute(run, "delete_waiting", {"ids": [kept.id]})
         execute(run, "set_lock_timeout", {"timeout": "never"})
 

@@ -97,7 +97,7 @@ def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: St
     call = app.task(name="call", concurrency=Limit(1, name="api"))(lambda: None)
     worker, busy = sleeper(store), join(store)
     call.enqueue_many([()] * (2 if obstacle == "held" else 1))
-    [running] = store.admit(ClaimRequest(busy, ("default",), 2, slots=2), app._limit_registry, NOW).claimed
+    [running] = store.admit(ClaimRequest(busy, ("default",), 2, slots=2), app._core.limit_registry, NOW).claimed
     if obstacle == "override":
         app.set_limit("api", 3)
     elif obstacle == "cooldown":

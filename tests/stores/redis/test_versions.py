@@ -16,7 +16,7 @@ from rota._utils.ids import new_id
 from rota.model import ClaimRequest, NewJob, State, Transition, WorkerRow
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.testing.contract.schedules import DUE, FIRED
+from rota.testing.contract.schedules import ADVANCED, DUE
 from support.redis_servers import Listen, RedisServer, Sentinel, serving
 from support.redis_versions import FETCHING, VERSIONS
 from support.workers import eventually, working
@@ -115,10 +115,10 @@ def run_common_operations(url: str, server: RedisServer) -> None:
 def run_and_prune_a_schedule(app: Rota) -> None:
     """Store a schedule, enqueue its run, read it and prune it."""
     app.store.put_schedules([(None, DUE)])
-    app.store.enqueue_periodic(DUE, FIRED, job := new())
-    assert app.store.schedules()[1] == [FIRED]
+    app.store.enqueue_periodic(DUE, ADVANCED, job := new())
+    assert app.store.schedules()[1] == [ADVANCED]
     app.delete(job.id)
-    app.store.prune({}, limit=1, now=FIRED.keep_until + 1)
+    app.store.prune({}, limit=1, now=ADVANCED.keep_until + 1)
 
 
 class Tasks:

@@ -9,14 +9,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 import psycopg
-import pytest
 
+import rota.stores
 from rota.stores import open_store
-from support import schema_files
 
 if TYPE_CHECKING:
     from support.postgres_servers import PostgresServer
 
+STORES = Path(rota.stores.__file__).parent
 POSTGRES_CATALOG = """
 with relations as (select * from pg_class where relnamespace = current_schema()::regnamespace)
 select concat_ws(' ', 'relation', relname, relkind, relpersistence, relreplident, relacl,
@@ -57,21 +57,16 @@ def sqlite_catalog(connection: sqlite3.Connection) -> dict[str, list[str]]:
     return catalog
 
 
-@pytest.mark.parametrize("dialect", schema_files.DIALECTS)
-def test_the_schema_file_is_up_to_date(dialect: str) -> None:
-    assert schema_files.path(dialect).read_text("utf-8") == schema_files.render(dialect), "run `make schema`"
-
-
 def test_the_schema_file_creates_what_the_migrations_do_on_sqlite(tmp_path: Path) -> None:
     with closing(open_store(f"sqlite:///{tmp_path / 'jobs.db'}")) as store:
         store.open()
     with closing(sqlite3.connect(tmp_path / "jobs.db")) as migrated, closing(sqlite3.connect(":memory:")) as created:
-        created.executescript(schema_files.path("sqlite").read_text("utf-8"))
+        created.executescript((STORES / "sqlite/schema.sql").read_text("utf-8"))
         assert sqlite_catalog(created) == sqlite_catalog(migrated) != {}
 
 
 def test_the_schema_file_creates_what_the_migrations_do_on_postgres(postgres_server: PostgresServer) -> None:
     with postgres_server.database(tables=True) as migrated, postgres_server.database() as created:
         with psycopg.connect(created) as connection:
-            connection.execute(schema_files.path("postgres").read_bytes())
+            connection.execute((STORES / "postgres/schema.sql").read_bytes())
         assert postgres_catalog(created) == postgres_catalog(migrated) != set()

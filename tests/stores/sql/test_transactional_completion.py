@@ -12,8 +12,8 @@ from rota import LeaseLost, MoveRefused
 from rota.model import Completion, Report, Settled, State, Succeeded, Transition
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.stores.sql.transactional import finish_steps
-from rota.stores.transactions import run_steps, sync_adapter
+from rota.stores.sql.transactional import finish_queries
+from rota.stores.transactions import run_queries, sync_adapter
 from rota.testing.contract.helpers import LEASE, NOW, OUTCOMES, change, claim, finish, join, new, put, row, running, state
 from support.effects import Connection, connect
 from support.patience import PATIENCE
@@ -52,7 +52,7 @@ def own(store_url: str, store: Store) -> Iterator[Connection]:
 
 def finish_on(own: Connection, store: Store, worker: str, id: str, number: int = 1) -> None:
     end = Completion(id, number, Succeeded('"paid"'), took=5)
-    run_steps(store, sync_adapter(own, "finish_within"), finish_steps(worker, end, None, NOW))
+    run_queries(store, sync_adapter(own, "finish_within"), finish_queries(worker, end, None, NOW))
 
 
 def test_the_commit_finishes_the_job(store: Store, own: Connection) -> None:

@@ -23,7 +23,7 @@ from rota.stores import open_store
 from rota.stores.base import Store
 from rota.stores.base.dialect import Params, Row
 from rota.stores.sql import queries
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import RunQuery
 from rota.stores.sql.store import SqlStore
 from rota.stores.sqlite import filesystem, transfer_lock
 from rota.stores.sqlite.database import SqliteDatabase
@@ -297,7 +297,7 @@ def test_reading_a_transfer_lock_does_not_fail_if_it_is_released_meanwhile(
     store.acquire_transfer_lock(lock)
     look = transfer_lock.current
 
-    def meanwhile(run: Run) -> TransferLock | None:
+    def meanwhile(run: RunQuery) -> TransferLock | None:
         def between(query: str, params: Params) -> list[Row]:
             found = run(query, params)
             if query == "has_transfer_lock":

@@ -34,7 +34,7 @@ from rota.model import (
 from rota.model.queries import TextFilter, TextPattern
 from rota.stores import open_store
 from rota.stores.base import Store
-from rota.testing.contract.schedules import DUE, FIRED
+from rota.testing.contract.schedules import ADVANCED, DUE
 from rota.testing.limit_cases import DeclaredLimits
 from support.patience import PATIENCE
 from support.workers import eventually, working
@@ -73,7 +73,9 @@ LOOKS: dict[str, Callable[[Store, str], object]] = {
     "pauses": lambda store, id: store.pauses(),
     "put schedules": lambda store, id: store.put_schedules([(None, DUE)]),
     "schedules": lambda store, id: store.schedules(),
-    "enqueue_periodic": lambda store, id: store.enqueue_periodic(DUE, FIRED, NewJob(new_id(), task="t", queue="q", args="{}")),
+    "enqueue_periodic": lambda store, id: store.enqueue_periodic(
+        DUE, ADVANCED, NewJob(new_id(), task="t", queue="q", args="{}")
+    ),
     "load schedules": lambda store, id: _under_transfer_lock(store, lambda: store.load_schedules("s", [DUE])),
     "unfinished": lambda store, id: store.unfinished(),
     "flow": lambda store, id: store.flow(SECOND),

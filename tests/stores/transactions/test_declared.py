@@ -658,7 +658,7 @@ def test_a_tests_rollback_undoes_the_writes_of_the_jobs_that_it_drained(
     kind: str, commits: bool, request: pytest.FixtureRequest
 ) -> None:
     shop = request.getfixturevalue(f"{kind}_shop")
-    options = dict(shop.app._lazy_store.options)
+    options = dict(shop.app._core.lazy_store.options)
     with fresh_store(Rota(), shop.url, **options) as app, an_engine(shop.url) as engine, engine.connect() as connection:
 
         @app.transaction

@@ -18,7 +18,7 @@ from psycopg.sql import SQL, Identifier
 from rota import Rota, StoreError, StoreUnavailable
 from rota.errors import StoreSealed
 from rota.stores.postgres.dialect import PostgresDialect
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from stores.transactions.conftest import SCHEMA, Shop
 from stores.transactions.drivers import POSTGRES, Undone, asyncpg_place, driven, path_of
 from support.stores import MAIN_DRIVERS
@@ -224,7 +224,7 @@ def test_a_transfer_lock_is_recognised_in_a_wrapped_driver_error(words: str, sea
     first = asyncpg.exceptions.RaiseError(words)
     adapted = Adapted(f"{type(first)}: {first}")
     adapted.__cause__ = first
-    dialect = PostgresDialect(Queries("public"), "here", lambda query, params: [])
+    dialect = PostgresDialect(QueryCatalog("public"), "here", lambda query, params: [])
     translated = dialect.meaning(sqlalchemy.exc.DBAPIError("insert", {}, adapted))
     assert isinstance(translated, StoreSealed) is sealed
     assert str(translated) == ("the jobs are elsewhere" if sealed else f"Postgres at here refused a change: {words}")

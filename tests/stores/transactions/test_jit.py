@@ -15,7 +15,7 @@ import pytest
 from rota import Rota, State, current_job
 from rota.errors import ArgumentsError, MoveRefused, StoreError
 from rota.stores.postgres.jit import SIMPLE_QUERIES
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from stores.transactions.drivers import POSTGRES, Own, driven
 from support.pgbouncer import running_pgbouncer
 from support.postgres_servers import PostgresServer, StockPostgresServer
@@ -59,7 +59,7 @@ def compiled(server: PostgresServer, url: str) -> list[str]:
         "::integer is null or pg_backend_pid()",
         "select set_config($1, $2, $3), set_config($4, $5, $6)",
     )
-    simple = {words(Queries("public")[name].text.decode()) for name in SIMPLE_QUERIES}
+    simple = {words(QueryCatalog("public")[name].text.decode()) for name in SIMPLE_QUERIES}
     return [query for (query,) in rows if not any(switch in query for switch in switches) and words(query) not in simple]
 
 

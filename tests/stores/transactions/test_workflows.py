@@ -14,8 +14,8 @@ from rota._utils.ids import new_id
 from rota.errors import ConfigError, JobNotFound, StoreUnavailable
 from rota.metrics import exposition
 from rota.model import Completion, State, Succeeded
-from rota.stores.sql.transactional import finish_steps
-from rota.stores.transactions import run_steps, sync_adapter
+from rota.stores.sql.transactional import finish_queries
+from rota.stores.transactions import run_queries, sync_adapter
 from rota.stores.transactions.enqueue import insert
 from rota.testing.contract.dependencies.helpers import after, is_waiting, run_all, settle
 from rota.testing.contract.helpers import MINUTE, NOW, claim, finish, ids, join, new, queued, running, state
@@ -88,8 +88,8 @@ def test_a_parent_that_finishes_in_an_open_transaction_delays_no_other_operation
     parent, sibling = running(store, worker), running(store, worker)
     early = queued(store, after=after(parent.id, sibling.id))
     with psycopg.connect(postgres_shop.url) as connection:
-        steps = finish_steps(worker, Completion(parent.id, parent.claim, Succeeded()), None, NOW)
-        run_steps(store, sync_adapter(connection, "finish_within"), steps)
+        steps = finish_queries(worker, Completion(parent.id, parent.claim, Succeeded()), None, NOW)
+        run_queries(store, sync_adapter(connection, "finish_within"), steps)
         late = queued(store, after=after(parent.id))
         assert finish(store, worker, sibling, Succeeded())
         assert [store.promote(10, NOW).settled for _ in range(2)] == [1, 0]
@@ -110,9 +110,9 @@ def test_an_older_snapshot_cannot_finish_a_parent_without_its_links(postgres_sho
         connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
         connection.execute("select count(*) from orders")
         follower = queued(store, after=after(parent.id))
-        steps = finish_steps(worker, Completion(parent.id, parent.claim, Succeeded()), None, NOW)
+        steps = finish_queries(worker, Completion(parent.id, parent.claim, Succeeded()), None, NOW)
         with pytest.raises(StoreUnavailable, match="roll it back"):
-            run_steps(store, sync_adapter(connection, "finish_within"), steps)
+            run_queries(store, sync_adapter(connection, "finish_within"), steps)
     assert is_waiting(store, follower)
 
 

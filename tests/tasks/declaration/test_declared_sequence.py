@@ -100,8 +100,8 @@ def test_an_edit_cannot_move_a_job_out_of_its_declared_sequence(app, deliver, st
     app.drain()
     app.declare()
     row = job.refresh().row
-    assert edited_job(app, row, app._redactor(), {"event": "good"}).sequence == "a"
+    assert edited_job(app, row, app._core.redactor(), {"event": "good"}).sequence == "a"
     with pytest.raises(MoveRefused, match="another sequence"):
-        edited_job(app, row, app._redactor(), {"endpoint": "b"})
+        edited_job(app, row, app._core.redactor(), {"endpoint": "b"})
     with Rota(store_url) as operator, pytest.raises(MoveRefused, match="needs the task's code"):
         edited_job(operator, row, operator._redactor(), {"endpoint": "b"})

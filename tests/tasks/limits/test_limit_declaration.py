@@ -41,13 +41,13 @@ def limits(task: Task[..., Any, Any]) -> dict[str, object]:
 
 
 def limit_registry(app: Rota) -> LimitRegistry:
-    assert app._limit_registry is not None
-    return app._limit_registry
+    assert app._core.limit_registry is not None
+    return app._core.limit_registry
 
 
 def test_a_task_without_limits_has_none(here: Rota) -> None:
     assert declared(here).limits == ()
-    assert here._limit_registry is None
+    assert here._core.limit_registry is None
 
 
 @pytest.mark.parametrize(
@@ -102,7 +102,7 @@ def test_an_invalid_limit_is_refused_where_the_task_is_declared(here: Rota, opti
         declared(here, **options)
     assert message in str(refused.value)
     assert here.tasks == {}
-    assert here._limit_registry is None
+    assert here._core.limit_registry is None
 
 
 def test_tasks_that_share_a_name_share_the_limit(here: Rota) -> None:

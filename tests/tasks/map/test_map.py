@@ -40,8 +40,8 @@ def inverse_of(app):
 @pytest.mark.all_stores
 @pytest.mark.slow
 def test_results_keep_their_order_across_windows_and_are_read_in_bulk(app, monkeypatch):
-    inverse, reads, rows = inverse_of(app), [], app._client.stored_rows
-    monkeypatch.setattr(app._client, "stored_rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
+    inverse, reads, rows = inverse_of(app), [], app._core.client.stored_rows
+    monkeypatch.setattr(app._core.client, "stored_rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
     with working(app):
         assert list(inverse.map(range(1, 251), buffersize=100)) == [1 / number for number in range(1, 251)]
     assert max(reads) == 100
@@ -228,7 +228,7 @@ def test_a_slow_iterable_is_not_read_a_whole_window_ahead(monkeypatch):
 
 @pytest.mark.all_stores
 def test_an_insert_whose_reply_is_lost_is_repeated_and_adds_no_job(app, monkeypatch):
-    inverse, enqueue, calls = inverse_of(app), app._client.enqueue, itertools.count()
+    inverse, enqueue, calls = inverse_of(app), app._core.client.enqueue, itertools.count()
 
     def lose_second_reply(*args):
         jobs = enqueue(*args)
@@ -237,7 +237,7 @@ def test_an_insert_whose_reply_is_lost_is_repeated_and_adds_no_job(app, monkeypa
             raise StoreUnavailable("connection lost")
         return jobs
 
-    monkeypatch.setattr(app._client, "enqueue", lose_second_reply)
+    monkeypatch.setattr(app._core.client, "enqueue", lose_second_reply)
     monkeypatch.setattr("rota.tasks.map.run.monotonic", lambda: time.monotonic() + 1e9)  # the uptime is not the outage
     with working(app):
         assert list(inverse.map(range(1, 7), buffersize=2)) == [1 / number for number in range(1, 7)]
@@ -274,7 +274,7 @@ def test_an_insert_is_not_repeated_once_its_jobs_may_have_been_deleted(store_url
         with working(app):
             results = inverse.map([1, 2], buffersize=1, timeout=60)
             assert next(results) == 1
-        monkeypatch.setattr(app._client, "enqueue", unavailable)
+        monkeypatch.setattr(app._core.client, "enqueue", unavailable)
         with pytest.raises(StoreUnavailable, match="longer than it keeps jobs"):
             next(results)
 

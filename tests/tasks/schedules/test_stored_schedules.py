@@ -85,7 +85,7 @@ def test_a_declared_schedule_stays_paused_through_a_deploy_that_changes_it(store
         poll, runs = recorder(app)
         poll.schedule("@hourly")
         app.pause_schedule(poll)  # before any worker has seen it
-        app._schedule_registry = None
+        app._core.schedule_registry = None
         poll.schedule(Every("10min"))
         drain_through(app, hours=2)
         assert (runs, [(each.cron, each.status) for each in app.schedules()]) == ([], [("@every 10min", "paused")])

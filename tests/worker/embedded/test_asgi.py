@@ -67,11 +67,11 @@ def test_without_a_worker_the_store_is_opened_and_closed(app: Rota) -> None:
     async def live() -> None:
         async with app.lifespan()(None) as state:
             assert state is None
-            assert app._lazy_store.is_open
+            assert app._core.lazy_store.is_open
             assert app.workers() == []
 
     asyncio.run(live())
-    assert not app._lazy_store.is_open
+    assert not app._core.lazy_store.is_open
 
 
 def test_an_unavailable_store_does_not_keep_the_server_from_starting(caplog: pytest.LogCaptureFixture) -> None:

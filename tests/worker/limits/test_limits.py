@@ -334,10 +334,10 @@ def test_the_permit_of_a_dead_workers_job_is_freed_when_its_lease_expires(app: R
     job = narrow.enqueue()
     dead = WorkerRow(new_id(), "dead", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=SECOND // 2, version="1")
     app.store.join(dead)
-    assert app._limit_registry is not None
+    assert app._core.limit_registry is not None
     assert [
         claimed.id
-        for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), limit=1, slots=1), app._limit_registry).claimed
+        for claimed in app.store.admit(ClaimRequest(dead.id, ("default",), limit=1, slots=1), app._core.limit_registry).claimed
     ] == [job.id]
     with working(app, lease=1.5):
         assert job.wait(PATIENCE).status is State.SUCCEEDED
@@ -364,8 +364,8 @@ def test_held_jobs_run_once_no_code_declares_their_limit(app: Rota, store_url: s
         new_id(), "holder", host="h", pid=1, queues=None, tasks=[], concurrency=1, lease=3_600 * SECOND, version="1"
     )
     app.store.join(holder)
-    assert app._limit_registry is not None
-    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), limit=2, slots=2), app._limit_registry).claimed) == 1
+    assert app._core.limit_registry is not None
+    assert len(app.store.admit(ClaimRequest(holder.id, ("default",), limit=2, slots=2), app._core.limit_registry).claimed) == 1
     assert second.refresh().status is State.HELD
     later = Rota("memory://")
     later._lazy_store._store = app.store  # the same app, deployed without the limit

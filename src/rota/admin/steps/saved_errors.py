@@ -8,7 +8,7 @@ import msgspec
 
 from rota.model import Failure, JobRow, Link, State
 from rota.rules.steps.names import ERROR, SEEN, split_name
-from rota.rules.steps.replay import FailedTry, read_mark
+from rota.rules.steps.replay import FailedCall, read_mark
 from rota.stores.base import Store
 from rota.stores.previews import previews, whole_result
 
@@ -40,9 +40,9 @@ def uncaught_step(store: Store, job: JobRow, steps: Iterable[Link]) -> str | Non
     return next((failed[1] for failed in failures if failed is not None and failed[0] == job.claim), None)
 
 
-def _saved_error(store: Store, link: Link) -> FailedTry | None:
+def _saved_error(store: Store, link: Link) -> FailedCall | None:
     text = whole_result(store, link)
-    return None if text is None else msgspec.json.decode(text, type=FailedTry)
+    return None if text is None else msgspec.json.decode(text, type=FailedCall)
 
 
 def _last_failure(store: Store, job: JobRow) -> Failure | None:

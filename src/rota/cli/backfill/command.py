@@ -13,7 +13,7 @@ from rota.admin.jobs import Guard
 from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.backfill.outcomes import Outcomes, count_unsuccessful
-from rota.cli.backfill.runs import Run, Sent
+from rota.cli.backfill.runs import Backfill, Sent
 from rota.cli.backfill.source import Source, snapshot
 from rota.cli.interrupts import interruptible
 from rota.cli.output.console import echo
@@ -53,7 +53,7 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
         if ctx.params["dry_run"]:
             summary = f"checked {plural(source.total, 'row')}: would enqueue {plural(new)} of {name}{earlier}"
         else:
-            run = run or Run.start(app, source.digest)
+            run = run or Backfill.start(app, source.digest)
             _enqueue(app, source, run, "stdin" if path == "-" else path, wait)
             new -= run.duplicates
             summary = f"enqueued {plural(new)} of {name}{earlier}"
@@ -82,7 +82,7 @@ def _task(app: Rota, name: str, wait: bool) -> Task[..., Any, Any]:
     return app.tasks[name]
 
 
-def _enqueue(app: Rota, source: Source, run: Run, label: str, wait: bool) -> None:
+def _enqueue(app: Rota, source: Source, run: Backfill, label: str, wait: bool) -> None:
     skipped, name = run.done, source.bound._task.name
     if skipped == source.total:
         return
@@ -103,11 +103,11 @@ def _enqueue(app: Rota, source: Source, run: Run, label: str, wait: bool) -> Non
                     audit(app, "enqueue", description, jobs=new + run.replaced)
 
 
-def _replacements(run: Run) -> str:
+def _replacements(run: Backfill) -> str:
     return f"; {plural(run.replaced, 'row')} replaced the arguments of a waiting job" if run.replaced else ""
 
 
-def _insert(source: Source, run: Run, guard: Guard, wait: bool) -> None:
+def _insert(source: Source, run: Backfill, guard: Guard, wait: bool) -> None:
     """Each chunk is built outside its transaction, which leaves SQLite's write lock to the workers meanwhile."""
     task, rows = source.bound._task, islice(enumerate(source.rows()), run.done, None)
     with progress(["enqueued"]) as show:
@@ -127,7 +127,7 @@ def _insert(source: Source, run: Run, guard: Guard, wait: bool) -> None:
                 show("enqueued", run.done, source.total)
 
 
-def _wait(app: Rota, source: Source, run: Run, as_json: bool) -> int:
+def _wait(app: Rota, source: Source, run: Backfill, as_json: bool) -> int:
     """Return the exit status."""
     hint = f"rota: stopped waiting; the jobs go on. To write all outcomes, repeat the command with --resume {run.token()}"
     with interruptible(lambda: hint):

@@ -13,7 +13,7 @@ from typing import Any, NamedTuple
 from rota._utils.clock import monotonic
 from rota._utils.progress_bar import ProgressBar
 from rota.app import Rota
-from rota.cli.backfill.runs import Run
+from rota.cli.backfill.runs import Backfill
 from rota.cli.backfill.source import Source
 from rota.cli.commands.jobs.wait import lacks_result
 from rota.cli.output.console import echo
@@ -56,7 +56,7 @@ def count_unsuccessful(counts: Counter[str]) -> int:
 
 
 class Outcomes:
-    def __init__(self, app: Rota, source: Source, run: Run, as_json: bool) -> None:
+    def __init__(self, app: Rota, source: Source, run: Backfill, as_json: bool) -> None:
         self._app, self._source, self._run, self._as_json = app, source, run, as_json
         self._redactor = redactor_of(app)
         self._renamed = {fold(column): name for column, name in source.options.rename_column}

@@ -30,7 +30,7 @@ class Sent(NamedTuple):
 
 
 @dataclass
-class Run:
+class Backfill:
     started: Micros
     nonce: str
     digest: str
@@ -47,11 +47,11 @@ class Run:
     """With `--wait`, the duplicate and debounced rows of this process, by their `job_id`."""
 
     @classmethod
-    def start(cls, app: Rota, digest: str) -> Run:
+    def start(cls, app: Rota, digest: str) -> Backfill:
         return cls(current_time(app), secrets.token_hex(6), digest)
 
     @classmethod
-    def parse(cls, token: str) -> Run:
+    def parse(cls, token: str) -> Backfill:
         if (found := _TOKEN.fullmatch(token.strip())) is None:
             raise click.BadParameter(f"{token!r} is not a token: copy the one that the interrupted command printed")
         return cls(int(found[1], 16), found[2], found[3], int(found[4]), not found[5])

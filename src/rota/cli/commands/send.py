@@ -16,7 +16,7 @@ from rota.app import Rota
 from rota.cli.audit import audit
 from rota.cli.backfill.command import send_rows
 from rota.cli.backfill.options import read_options
-from rota.cli.backfill.runs import Run
+from rota.cli.backfill.runs import Backfill
 from rota.cli.commands.jobs.wait import exit_with_outcome
 from rota.cli.loader.options import app_or_url_options, open_app
 from rota.cli.output.console import echo
@@ -90,7 +90,9 @@ def _metadata(_ctx: click.Context, _param: click.Parameter, texts: tuple[str, ..
 )
 @read_options
 @click.option("--dry-run", is_flag=True, help="With --from: check every row, and enqueue nothing.")
-@click.option("--resume", type=Run.parse, metavar="TOKEN", help="With --from: go on after the interruption that printed TOKEN.")
+@click.option(
+    "--resume", type=Backfill.parse, metavar="TOKEN", help="With --from: go on after the interruption that printed TOKEN."
+)
 @click.option("--wait", is_flag=True, help="Wait for the job, and exit with status 0 only if it succeeds.")
 @click.option("--json", "as_json", is_flag=True, help="Print the job as JSON. With --from and --wait: JSON Lines, not CSV.")
 @secrets_option

@@ -316,7 +316,8 @@ def worker(
 
 def _fork_server(app: Rota) -> ForkServer | None:
     """Return a server that forks isolated processes, unless that is unsafe here."""
-    from rota.execution.isolation import fork_server, native_threads, task_loader
+    from rota.execution.isolation import fork_server, native_threads
+    from rota.execution.isolation.main import this_process
 
     threads = [each.name for each in threading.enumerate() if each is not threading.main_thread()]
     others = [name for name in threads if not name.startswith(("rota-", "supervisor-"))]
@@ -327,7 +328,7 @@ def _fork_server(app: Rota) -> ForkServer | None:
 
     def prepare() -> None:
         logging.getLogger().handlers[:] = [each for each in logging.getLogger().handlers if not _is_rotas(each)]
-        task_loader.inherit(app)
+        this_process.loader.app = app
 
     return fork_server.ForkServer(prepare)
 

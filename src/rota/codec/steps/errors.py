@@ -82,7 +82,7 @@ class SavedError(Struct, frozen=True, omit_defaults=True):
     """Whether it is the task's own cancellation of an async step."""
     after: list[str] = []
     """Among concurrent steps: those that had returned by then."""
-    inner_tries: dict[str, int] = {}
+    inner_errors: dict[str, int] = msgspec.field(default_factory=dict, name="inner_tries")
     """How often each step inside this one had raised by then."""
     text: Value | None = None
     """Its `str`. A stored record may lack this and the following fields."""

@@ -19,7 +19,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, assert_never
 
 from msgspec import Struct
 
@@ -31,7 +31,8 @@ from rota._utils.wakeup import ready
 from rota.codec import failure_of
 from rota.execution.attempt import LOST, SHUTDOWN, TIMED_OUT, Attempt
 from rota.execution.attempt_error import keep_context, keep_remote_error
-from rota.execution.isolation.main import MAY_END, STOP, Interruption, JobRequest, Setting, serve
+from rota.execution.isolation import messages
+from rota.execution.isolation.main import serve
 from rota.execution.isolation.process_tree import kill_tree, members, terminate_programs
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
@@ -120,7 +121,7 @@ class Child:
         self._ready = False
         """Whether the process is known to be waiting for a job."""
         self._jobs = 0
-        self._setting: Setting | None = None
+        self._setting: messages.Setting | None = None
         """What the process was last sent."""
 
     @property
@@ -156,7 +157,7 @@ class Child:
                 if attempt.stop is not None and not (asked_to_stop or attempt.interrupted) and self._pipe is not None:
                     asked_to_stop = True
                     with suppress(OSError):  # it has died, perhaps after its last message
-                        self._pipe.send(STOP)
+                        self._write(messages.Stop())
                 if self._poll(_POLL_INTERVAL) and (outcome := self._receive(attempt, on_start)) is not None:
                     if attempt.started is None:  # its import failed, and what is half imported may fail every later job
                         self.close()
@@ -201,7 +202,7 @@ class Child:
         if self._pipe is not None and not self._exiting:
             self._exiting = True
             with suppress(OSError):  # it has died
-                self._pipe.send(None)  # closing the pipe is not enough: a fork of the worker may hold it open
+                self._write(messages.Exit())  # closing the pipe is not enough: a fork of the worker may hold it open
 
     def close(self, deadline: float | None = None) -> None:
         """Let the idle process exit normally, so that it runs its exit handlers and flushes its files.
@@ -221,8 +222,8 @@ class Child:
         try:
             with suppress(EOFError, OSError):
                 while (has_message := self._poll(0.01)) or monotonic() < deadline:
-                    if has_message and (message := self._pipe.recv())[0] == "log":
-                        _log(None, message[2])
+                    if has_message and isinstance(message := self._read()[1], messages.Logged):
+                        _log(None, message.record)
                     if monotonic() > deadline + _POLL_INTERVAL:
                         break
             self._wait(deadline - monotonic())
@@ -304,29 +305,30 @@ class Child:
 
         The process imports the program's main module first. If that hangs, sending large arguments earlier would block.
         """
-        assert self._pipe is not None
         while (end := _reason_to_kill(attempt, start_deadline)) is None:
             if self._check_ready():
                 task = attempt.task
-                setting = (source_of(task), attempt.worker, LogSettings.current(), task.log_mode, task.strict_steps)
+                setting = messages.Setting(
+                    source_of(task), attempt.worker, LogSettings.current(), task.log_mode, task.strict_steps
+                )
                 others = [each.job for each in attempt.others if attempt.batch and each.job.id not in attempt.batch.outcomes]
                 changed = None if setting == self._setting else setting
-                request: JobRequest = (attempt.job_as_of_now(), changed, others, given, (attempt.reservation, attempt.units))
+                request = messages.RunJob(attempt.job_as_of_now(), changed, others, given, attempt.reservation, attempt.units)
                 self._ready = False
                 self._jobs += 1
-                self._pipe.send_bytes(pickle.dumps(request))  # `send` builds a pickler for each call
+                self._write(request)
                 self._setting = setting
                 break
         return end
 
     def _check_ready(self) -> bool:
         """Return whether the process is waiting for a job. If that is not known, wait briefly for its next message."""
-        assert self._pipe is not None
         if not self._ready and self._poll(_POLL_INTERVAL):
-            kind, _, payload = self._pipe.recv()
-            self._ready = kind == "ready"
-            if kind == "log":
-                _log(None, payload)
+            match self._read():
+                case _, messages.Ready():
+                    self._ready = True
+                case _, messages.Logged(record):
+                    _log(None, record)
         return self._ready
 
     def _poll(self, timeout: float) -> bool:
@@ -343,36 +345,44 @@ class Child:
 
     def _receive(self, attempt: Attempt, on_start: Callable[[Attempt], object]) -> Outcome | None:
         """Handle one message from the process. Return the outcome if it was the job's last."""
-        assert self._pipe is not None
-        kind, job, payload = self._pipe.recv()
-        if kind == "log":
-            _log(attempt if job == attempt.job.id else None, payload)
-            return None
-        if job != attempt.job.id:  # from a thread that an earlier job left running
-            return None
-        match kind:
-            case "started":
+        job, message = self._read()
+        match message:
+            case messages.Logged(record):
+                _log(attempt if job == attempt.job.id else None, record)
+            case messages.Ready():
+                pass
+            case _ if job != attempt.job.id:
+                pass  # it is from a thread that an earlier job left running
+            case messages.Started():
                 on_start(attempt)
-            case "relayed":
-                self._on_relay(payload)
-            case "ending":
-                self._reply_to_ending(attempt, returned=payload)
-            case "load_failed":
-                return conclude(attempt, Raised(ImportError(payload.message), payload))
-            case "ended":
+            case messages.Relayed(value):
+                self._on_relay(value)
+            case messages.Ending(has_returned):
+                self._reply_to_ending(attempt, returned=has_returned)
+            case messages.LoadFailed(failure):
+                return conclude(attempt, Raised(ImportError(failure.message), failure))
+            case messages.Ended(outcome):
                 attempt.stop_clock()
-                self._ready = True  # the process reports that only before its first job
-                outcome: Outcome = payload
+                self._ready = True  # the process sends `Ready` only before its first job
                 return outcome
             case _:
-                mirror(attempt, kind, payload)
+                mirror(attempt, message)
         return None
 
-    def _reply_to_ending(self, attempt: Attempt, *, returned: bool) -> None:
+    def _read(self) -> tuple[str, messages.Report]:
+        """Return the process's next message, after the id of its job."""
         assert self._pipe is not None
+        job, message = self._pipe.recv()
+        return job, message
+
+    def _write(self, request: messages.Request) -> None:
+        assert self._pipe is not None
+        self._pipe.send_bytes(pickle.dumps(request))  # `send` builds a pickler for each call
+
+    def _reply_to_ending(self, attempt: Attempt, *, returned: bool) -> None:
         signalled = self._signalled
         if not self._refused and (returned and signalled.may_succeed if signalled else attempt.claim_end()):
-            self._pipe.send_bytes(pickle.dumps(MAY_END))
+            self._write(messages.MayEnd())
         else:
             self._refused = True
 
@@ -380,7 +390,6 @@ class Child:
         """Send a job that must stop its signal, if it has one. Return the outcome if it succeeds; otherwise let it exit."""
         if attempt.started is None or (sent := self._signal_for(attempt)) is None:
             return None
-        assert self._pipe is not None
         assert self._process is not None
         assert self._process.pid is not None
         self._descendants = members(self._process.pid)
@@ -389,7 +398,8 @@ class Child:
         programs_at = math.inf if sent.may_succeed else monotonic() + min(_PROGRAMS_DELAY, sent.grace / 5)
         has_ended = False
         with suppress(EOFError, OSError):  # the process has exited
-            self._pipe.send(Interruption(attempt.stop if attempt.interrupted and attempt.stop else TIMED_OUT, sent.may_succeed))
+            reason = attempt.stop if attempt.interrupted and attempt.stop else TIMED_OUT
+            self._write(messages.Interruption(reason, sent.may_succeed))
             os.kill(self._process.pid, sent.number)
             while not self._refused and monotonic() < deadline and attempt.stop != LOST:
                 if not has_ended and monotonic() >= programs_at:
@@ -471,46 +481,50 @@ def _log(attempt: Attempt | None, data: RecordData) -> None:
         log_forwarded(data, None if attempt is None else CurrentJob(attempt.job, attempt))
 
 
-def mirror(attempt: Attempt, kind: str, value: Any) -> None:
+def mirror(attempt: Attempt, change: messages.Change) -> None:
     """Apply a change that the attempt's isolated process has reported."""
-    match kind:
-        case "progress":
-            attempt.report_progress(value)
-        case "spent":
-            attempt.note_spent(value)
-        case "paid":
-            attempt.note_paid(value)
-        case "reservation":
-            attempt.reserve(value)
-        case "stack":
-            note_stack(attempt, value)
-        case "line" if attempt.log is not None:
-            attempt.log.append(*value)
-        case "value":
+    match change:
+        case messages.Progressed(progress):
+            attempt.report_progress(progress)
+        case messages.UnitsSpent(by_limit):
+            attempt.note_spent(by_limit)
+        case messages.UnitsPaid(by_limit):
+            attempt.note_paid(by_limit)
+        case messages.StartReserved(reservation):
+            attempt.reserve(reservation)
+        case messages.StackSampled(stack):
+            note_stack(attempt, stack)
+        case messages.LineLogged(at, level, logger, text):
+            if attempt.log is not None:
+                attempt.log.append(at, level, logger, text)
+        case messages.ValueSeen(value):
             attempt.note_value(value)
-        case "warning":
-            attempt.warn(*value)
-        case "completion":
-            attempt.note_completion(value)
-        case "first":
+        case messages.Warned(message, trace):
+            attempt.warn(message, trace)
+        case messages.CompletionWritten(results):
+            attempt.note_completion(results)
+        case messages.CountedAsFirst():
             attempt.count_as_first()
-        case "step_timeout":
-            attempt.time_out(value)
-        case "unstarted":
+        case messages.StepTimedOut(timeout):
+            attempt.time_out(timeout)
+        case messages.DidNotRun():
             attempt.did_not_run()
-        case "read_set":
-            attempt.build_on(*value)
-        case "awaited_queue":
-            attempt.note_wait(value)
-        case "items" if attempt.batch is not None:
-            attempt.batch.outcomes.update(value)
-        case "wrapped":
+        case messages.LinksRead(links, in_doubt):
+            attempt.build_on(links, in_doubt)
+        case messages.QueueAwaited(queue):
+            attempt.note_wait(queue)
+        case messages.ItemsEnded(outcomes):
+            if attempt.batch is not None:
+                attempt.batch.outcomes.update(outcomes)
+        case messages.HooksCalled():
             attempt.note_hooks()
-        case "sentry":
-            with sentry_scope.imported(value):
+        case messages.SentryScopeExported(scope):
+            with sentry_scope.imported(scope):
                 keep_context(attempt)
-        case "raised":
-            keep_remote_error(attempt, value)
+        case messages.ErrorRaised(error):
+            keep_remote_error(attempt, error)
+        case _:
+            assert_never(change)
 
 
 def _require_working_directory() -> None:

@@ -16,7 +16,7 @@ from typing import Any
 
 from rota._introspection.private_parts import require
 from rota._utils.modules import imported_module
-from rota.execution.isolation.main import before_exit
+from rota.execution.isolation.main import this_process
 
 log = logging.getLogger("rota")
 
@@ -58,7 +58,7 @@ class Inheritance:
         _reseed()
         for handler in self._log_buffers:
             handler.buffer.clear()  # the parent writes these records
-        before_exit.append(self._flush)  # a thread that never ends keeps the process from its exit handlers
+        this_process.before_exit.append(self._flush)  # a thread that never ends keeps the process from its exit handlers
         main()
         status = 0
         util._exit_function()  # type: ignore[attr-defined]

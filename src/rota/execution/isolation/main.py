@@ -11,9 +11,10 @@ import threading
 from collections import deque
 from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
+from contextvars import Context
 from functools import partial
 from types import FrameType
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, Final, assert_never
 
 from rota._utils import sentry_scope, worker_process
 from rota._utils.alarm import raise_from_handler
@@ -31,19 +32,18 @@ from rota.execution.attempt_error import StepTimeout, free_error, raised_by
 from rota.execution.batches.call import BatchCall
 from rota.execution.batches.items import begin_batch
 from rota.execution.coroutines import perform_on_loop
-from rota.execution.isolation import task_loader
+from rota.execution.isolation import messages
 from rota.execution.isolation.process_tree import lead_tree
-from rota.execution.isolation.task_loader import TaskSource, load_hooks, load_task
-from rota.execution.limits.rates import NO_UNITS, Reservation, Units
+from rota.execution.isolation.task_loader import TaskLoader, TaskSource, load_hooks
+from rota.execution.limits.rates import NO_UNITS, Reservation
 from rota.execution.logs.capture import AttemptLog, capturing_prints
-from rota.execution.logs.relay import Forwarder, LogSettings
+from rota.execution.logs.relay import Forwarder
 from rota.execution.perform import perform
 from rota.execution.secrets import Seen
 from rota.execution.stacks import stack_of
-from rota.model import Claimed, Link, Succeeded
+from rota.model import Claimed, Link, Outcome, Succeeded
 from rota.model.control import Halt, JobControl
 from rota.rules.logs import LogMode
-from rota.rules.settings import StrictSteps
 from rota.stores.shared.lifecycle import close_unused
 from rota.tasks.resources.runtime import Runtime
 from rota.tasks.task import Task
@@ -53,55 +53,25 @@ if TYPE_CHECKING:  # multiprocessing is imported only for isolated tasks
 
 log = logging.getLogger("rota")
 
-SendMessage = Callable[[str, str, object], None]
-"""Sends a message to the worker: its kind, the job's id and a payload."""
+Send = Callable[[str, messages.Report], None]
+"""Sends a message about the job with this id to the worker."""
 
-
-Setting = tuple[TaskSource, str, LogSettings, LogMode, StrictSteps]
-"""What a process needs to run a job: the task's source, the worker's id and log settings, `job_logs` and `strict_steps`."""
-Pacing = tuple[Reservation | None, Units]
-"""A job's start time under rate limits, and what it has paid. All processes of a machine share the `monotonic` clock."""
-JobRequest = tuple[Claimed, Setting | None, list[Claimed], object, Pacing]
-"""A job, its setting unless that is the previous job's, the other items of its batch, the value for `given`, and its pacing."""
-
-STOP = "stop"
-"""The message that asks the running job to begin no further step."""
-
-
-class Interruption(NamedTuple):
-    """The message that announces a stop signal. One that comes without it is a service manager's, and stops nothing."""
-
-    reason: str
-    may_succeed: bool
+_STACK_INTERVAL = 0.25
+"""Seconds between the stacks that are sent while a job runs. A timeout kills the process, so it cannot be asked then."""
 
 
 class Terminated(SystemExit):
     """Raised in an isolated task before its process is killed, so that its `finally` blocks run."""
 
 
-MAY_END = "may end"
-"""The reply to `claim_end`. A process that may not gets no reply, and is killed."""
+def _forwarded_progress() -> Any:
+    """Return a property that wraps the slot `Attempt.progress`, and sends each report to the worker."""
+    slot: Any = Attempt.progress
 
-_STACK_INTERVAL = 0.25
-"""Seconds between the stacks that are sent while a job runs. A timeout kills the process, so it cannot be asked then."""
-
-before_exit: list[Callable[[], object]] = []
-"""Called in reverse order after the last job, before the process waits for its threads."""
-given: Any = None
-"""What the pool's `around_job` has yielded for the running job."""
-_running: _ForwardingAttempt | None = None
-_runtimes: set[Runtime] = set()
-"""The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
-
-
-def _forwarded(name: str, unset: object) -> Any:
-    """Return a property that wraps this slot of `Attempt` and sends each value but `unset` to the worker."""
-    slot = getattr(Attempt, name)
-
-    def set_and_send(attempt: _ForwardingAttempt, value: object) -> None:
-        slot.__set__(attempt, value)
-        if value and value != unset:
-            attempt._send(name, attempt.job.id, value)
+    def set_and_send(attempt: _ForwardingAttempt, progress: str | None) -> None:
+        slot.__set__(attempt, progress)
+        if progress:
+            attempt.report(messages.Progressed(progress))
 
     return property(slot.__get__, set_and_send)
 
@@ -111,31 +81,49 @@ class _ForwardingAttempt(Attempt):
 
     __slots__ = ("_interruption", "_pid", "_pipe", "_send", "signalled_at")
 
-    progress = _forwarded("progress", None)
+    progress = _forwarded_progress()
 
-    def __init__(
-        self,
-        job: Claimed,
-        task: Task[..., Any, Any],
-        worker: str,
-        send: SendMessage,
-        pipe: Connection[Any, Any],
-        pacing: Pacing,
-    ) -> None:
+    def __init__(self, job: Claimed, task: Task[..., Any, Any], worker: str, send: Send, pipe: Connection[Any, Any]) -> None:
         self._send = send
         self._pipe = pipe
         self._pid = os.getpid()
-        self._interruption: Interruption | None = None
+        self._interruption: messages.Interruption | None = None
         self.signalled_at = -math.inf
         """When this process last got a stop signal that was not its worker's."""
         super().__init__(job, task, worker)
-        self.reservation, self.units = pacing
+
+    @property
+    def is_in_fork(self) -> bool:
+        """Whether the caller is a process that the task has forked, which must not use the pipe."""
+        return os.getpid() != self._pid
+
+    def report(self, message: messages.Report) -> None:
+        self._send(self.job.id, message)
+
+    def report_end(self, outcome: Outcome) -> None:
+        """Send what the worker has yet to learn about the attempt, and then its outcome."""
+        if self.log is not None:
+            self.log.flush()
+        if self.batch is not None:
+            self.report(messages.ItemsEnded(self.batch.outcomes))
+        # The code that this process has loaded may be of another version.
+        if self.stop == MISSED or not (self.may_have_run or self.wrapped):
+            self.report(messages.DidNotRun())
+        if self.wrapped:
+            self.report(messages.HooksCalled())
+        if (raised := raised_by(self)) is not None:
+            if self.context is not None and (scope := self.context.run(sentry_scope.exported)):
+                self.report(messages.SentryScopeExported(scope))
+            if not self.is_terminated:  # the worker has its own error, with the stack at the timeout
+                self.report(messages.ErrorRaised(describe_error(raised.error)))
+            free_error(self)
+        self.report(messages.Ended(outcome))
 
     def note_signal(self) -> None:
         self.signalled_at = monotonic()
 
     def look_for_stop(self) -> None:
-        # Until `claim_end`, the worker sends only requests to stop, which `serve` discards afterwards.
+        # Until `claim_end`, the worker sends only requests to stop, which `_JobLoop` discards afterwards.
         if self.stop is None and self.ended is None and not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
 
@@ -155,11 +143,11 @@ class _ForwardingAttempt(Attempt):
 
     def accept_interruption(self) -> bool:
         """Read the worker's messages, and return whether they announce a signal. Only a signal handler calls this."""
-        if self.thread_or_task is None or self.ended is not None or self._interruption is not None or os.getpid() != self._pid:
+        if self.thread_or_task is None or self.ended is not None or self._interruption is not None or self.is_in_fork:
             return False
         while not self.ending_until and self._pipe.poll(0):
             self.request_stop(SHUTDOWN)
-            if isinstance(message := self._pipe.recv(), Interruption):
+            if isinstance(message := self._pipe.recv(), messages.Interruption):
                 self._interruption, self.stop, self.stop_noticed = message, message.reason, True
                 return True
         return False
@@ -169,47 +157,47 @@ class _ForwardingAttempt(Attempt):
         return self._interruption is not None and not self._interruption.may_succeed
 
     def claim_end(self, returned: bool = False) -> bool:
-        if not self.ending_until and os.getpid() == self._pid:  # a process that the task forked must not use the pipe
+        if not self.ending_until and not self.is_in_fork:
             self.ending_until = math.inf
-            self._send("ending", self.job.id, returned)
-            while self._pipe.recv() != MAY_END:
+            self.report(messages.Ending(returned))
+            while not isinstance(self._pipe.recv(), messages.MayEnd):
                 pass
         return True
 
     def note_spent(self, spent: Mapping[str, int]) -> None:
         super().note_spent(spent)
-        self._send("spent", self.job.id, spent)
+        self.report(messages.UnitsSpent(spent))
 
     def note_paid(self, paid: Mapping[str, int]) -> None:
         super().note_paid(paid)
-        self._send("paid", self.job.id, paid)
+        self.report(messages.UnitsPaid(paid))
 
     def reserve(self, reservation: Reservation) -> None:
         super().reserve(reservation)
-        self._send("reservation", self.job.id, reservation)
+        self.report(messages.StartReserved(reservation))
 
     def note_completion(self, results: Mapping[str, str | None]) -> None:
         super().note_completion(results)
-        self._send("completion", self.job.id, results)
+        self.report(messages.CompletionWritten(results))
 
     def note_value(self, value: Claimed | Seen) -> None:
         """The worker masks the log, the progress and the errors that it gets from this process."""
         if self.secrets.may_be_in(value):
             super().note_value(value)
-            if os.getpid() == self._pid:  # a process that the task forked must not use the pipe
-                self._send("value", self.job.id, value)
+            if not self.is_in_fork:
+                self.report(messages.ValueSeen(value))
 
     def warn(self, message: str, trace: str = "") -> None:
-        self._send("warning", self.job.id, (message, trace))
+        self.report(messages.Warned(message, trace))
 
     def note_wait(self, queue: str) -> None:
         super().note_wait(queue)
         if queue:
-            self._send("awaited_queue", self.job.id, queue)
+            self.report(messages.QueueAwaited(queue))
 
     def time_out(self, step_timeout: StepTimeout) -> None:
         if self.ended is None:
-            self._send("step_timeout", self.job.id, step_timeout)
+            self.report(messages.StepTimedOut(step_timeout))
 
     @property
     def may_be_overtaken(self) -> bool:
@@ -218,10 +206,10 @@ class _ForwardingAttempt(Attempt):
 
     def count_as_first(self) -> None:
         super().count_as_first()
-        self._send("first", self.job.id, None)
+        self.report(messages.CountedAsFirst())
 
     def build_on(self, links: Sequence[Link], in_doubt: bool) -> None:
-        self._send("read_set", self.job.id, (links, in_doubt))
+        self.report(messages.LinksRead(links, in_doubt))
 
 
 class _ForwardingLog(AttemptLog):
@@ -229,7 +217,7 @@ class _ForwardingLog(AttemptLog):
 
     __slots__ = ("_job", "_process", "_send")
 
-    def __init__(self, mode: LogMode, job: str, send: SendMessage) -> None:
+    def __init__(self, mode: LogMode, job: str, send: Send) -> None:
         super().__init__(mode)
         self._job = job
         self._send = send
@@ -238,7 +226,7 @@ class _ForwardingLog(AttemptLog):
     def append(self, at: Micros, level: str, logger: str, text: str) -> None:
         if os.getpid() == self._process:  # a process that the task forked must not write to the pipe
             with suppress(OSError):  # the worker is gone
-                self._send("line", self._job, (at, level, logger, text))
+                self._send(self._job, messages.LineLogged(at, level, logger, text))
 
 
 class _Sender:
@@ -250,8 +238,8 @@ class _Sender:
         self._unsent: deque[bytes] = deque()
         self._writing = False
 
-    def send(self, kind: str, job: str, payload: object) -> None:
-        data = pickle.dumps((kind, job, payload))  # outside the lock: pickling may run finalizers that log
+    def send(self, job: str, message: messages.Report) -> None:
+        data = pickle.dumps((job, message))  # outside the lock: pickling may run finalizers that log
         with self._lock:
             self._unsent.append(data)
             if self._writing:
@@ -264,168 +252,187 @@ class _Sender:
                 self._writing = False
 
 
+class IsolatedProcess:
+    """The state of an isolated process. Its integrations, and a fork server before the fork, reach it as `this_process`."""
+
+    def __init__(self) -> None:
+        self.index = 0
+        """The number of this process among those of its worker. A replacement takes that of its predecessor."""
+        self.loader = TaskLoader()
+        self.before_exit: list[Callable[[], object]] = []
+        """Called in reverse order after the last job, before the process waits for its threads."""
+        self.given: Any = None
+        """What the pool's `around_job` has yielded for the running job."""
+        self.running: _ForwardingAttempt | None = None
+
+    def relay(self, value: object) -> bool:
+        """Pass a value to the pool's `on_relay`. Return `False` outside a job, when the worker does not listen."""
+        if (attempt := self.running) is None or attempt.is_in_fork:
+            return False
+        attempt.report(messages.Relayed(value))
+        return True
+
+    def raise_on_stop(self, number: int, error: type[BaseException]) -> None:
+        """Raise `error` in the running task if the worker stops it with this signal. An async task is cancelled instead."""
+        install_handler(number, partial(self._on_stop_signal, error))
+
+    def _on_stop_signal(self, error: type[BaseException], number: int, frame: FrameType | None) -> None:
+        if (attempt := self.running) is not None and attempt.accept_interruption():
+            if not attempt.task.is_coroutine:
+                raise_from_handler(error, frame)
+            elif attempt.cancel is not None:
+                attempt.cancel()
+        elif number == signal.SIGTERM:
+            self.note_signal(number, frame)
+
+    def note_signal(self, _number: int, _frame: FrameType | None) -> None:
+        """Note a signal that a service manager sends to every process. The worker decides when a job stops.
+
+        This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
+        """
+        if (attempt := self.running) is not None:
+            attempt.note_signal()
+
+
+this_process: Final = IsolatedProcess()
+
+
 def serve(pipe: Connection[Any, Any], start_method: str | None, preload: Sequence[TaskSource] = (), index: int = 0) -> None:
-    """Load the `preload` tasks, then run jobs until the worker sends `None`.
+    """Load the `preload` tasks, then run jobs until the worker sends `Exit`.
 
     `start_method` is the worker's default for `multiprocessing`.
     """
     import multiprocessing
 
-    global given
     for number in {signal.SIGINT, TERMINATE}:
-        install_handler(number, _note_signal)
-    raise_on_stop(signal.SIGTERM, Terminated)
+        install_handler(number, this_process.note_signal)
+    this_process.raise_on_stop(signal.SIGTERM, Terminated)
+    this_process.index = index
     lead_tree()
     worker_process.set_dedicated(True)
-    task_loader.process_index = index
     multiprocessing.current_process().daemon = False  # a daemon may not have children
     multiprocessing.set_start_method(None, force=True)  # the app may set it on import, which works only once
-    send = _Sender(pipe).send
-    forwarder = Forwarder(lambda job, data: send("log", job, data))
-    threading.Thread(target=_watch, args=(send,), name="rota-stacks", daemon=True).start()
-    for source in preload:
-        with suppress(BaseException):  # the task's first job loads it again, and reports the error
-            load_task(source)
-    load_lazy_modules()
-    with suppress(OSError):  # the worker is gone
-        send("ready", "", None)
-    while True:
-        try:
-            while (request := pipe.recv()) in (STOP, MAY_END) or isinstance(request, Interruption):
-                pass
-        except (EOFError, OSError):
-            break
-        if request is None:
-            break
-        job, changed, others, given, pacing = request
-        if changed is not None:
-            setting = changed
-        _perform(job, others, pacing, setting, pipe, send, forwarder, start_method)
-    for callback in reversed(before_exit):
-        callback()
-    for runtime in _runtimes:
-        runtime.close()
+    _JobLoop(this_process, pipe, start_method).run(preload)
     caller_loop.close()
     _stop_executors()
 
 
-def raise_on_stop(number: int, error: type[BaseException]) -> None:
-    """Raise `error` in the running task if the worker stops it with this signal. An async task is cancelled instead."""
-    install_handler(number, partial(_on_stop_signal, error))
+class _JobLoop:
+    """Receives one job after another from the pipe, and runs it."""
 
+    def __init__(self, process: IsolatedProcess, pipe: Connection[Any, Any], start_method: str | None) -> None:
+        self._process = process
+        self._pipe = pipe
+        self._start_method = start_method
+        self._send = _Sender(pipe).send
+        self._forwarder = Forwarder(lambda job, record: self._send(job, messages.Logged(record)))
+        self._runtimes: set[Runtime] = set()
+        """The runtimes of the apps whose jobs this process has run. `multiprocessing` skips their `atexit` functions."""
 
-def _on_stop_signal(error: type[BaseException], number: int, frame: FrameType | None) -> None:
-    if (attempt := _running) is not None and attempt.accept_interruption():
-        if not attempt.task.is_coroutine:
-            raise_from_handler(error, frame)
-        elif attempt.cancel is not None:
-            attempt.cancel()
-    elif number == signal.SIGTERM:
-        _note_signal(number, frame)
+    def run(self, preload: Sequence[TaskSource]) -> None:
+        threading.Thread(target=self._watch, name="rota-stacks", daemon=True).start()
+        for source in preload:
+            with suppress(BaseException):  # the task's first job loads it again, and reports the error
+                self._process.loader.load(source)
+        load_lazy_modules()
+        with suppress(OSError):  # the worker is gone
+            self._send("", messages.Ready())
+        setting = None
+        while (request := self._next_job()) is not None:
+            setting = request.setting or setting
+            assert setting is not None
+            self._process.given = request.given
+            self._perform(request, setting)
+        for callback in reversed(self._process.before_exit):
+            callback()
+        for runtime in self._runtimes:
+            runtime.close()
 
+    def _next_job(self) -> messages.RunJob | None:
+        """Wait for the next job. Return `None` if the process must exit."""
+        while True:
+            try:
+                request: messages.Request = self._pipe.recv()
+            except (EOFError, OSError):
+                return None
+            match request:
+                case messages.RunJob():
+                    return request
+                case messages.Exit():
+                    return None
+                case messages.Stop() | messages.Interruption() | messages.MayEnd():
+                    pass  # its job has ended meanwhile
+                case _:
+                    assert_never(request)
 
-def relay(payload: object) -> bool:
-    """Pass a value to the pool's `on_relay`. Return `False` outside a job, when the worker does not listen."""
-    if (attempt := _running) is None or os.getpid() != attempt._pid:
-        return False
-    attempt._send("relayed", attempt.job.id, payload)
-    return True
+    def _watch(self) -> None:
+        """Send the running job's stack at intervals, and close the connections that jobs have left unused."""
+        pause = threading.Event()  # a task may patch `time.sleep`
+        with suppress(OSError):  # the worker is gone
+            while not pause.wait(_STACK_INTERVAL):
+                attempt = self._process.running
+                if attempt is not None and (stack := stack_of(attempt.job.id, attempt.thread_or_task)) is not None:
+                    attempt.report(messages.StackSampled(stack))
+                attempt = None
+                close_unused()
 
+    def _perform(self, request: messages.RunJob, setting: messages.Setting) -> None:
+        job, send, stack = request.job, self._send, ExitStack()
+        try:
+            task, context = self._load(job, setting, stack)
+        except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
+            send(job.id, messages.ErrorRaised(describe_error(error)))
+            send(job.id, messages.LoadFailed(failure_of(error)))
+            return
+        reservation, units = request.reservation, request.units
+        if reservation is not None and monotonic() > reservation.start_by:
+            # A late job asks the store for another start time. Opening the store must not use up the job's timeout.
+            with suppress(RotaError):
+                _ = task.client.app.store
+        send(job.id, messages.Started())
+        job_log = None
+        if setting.log_mode != "off":
+            job_log = _ForwardingLog(setting.log_mode, job.id, send)
+            stack.enter_context(capturing_prints())
+        while True:
+            attempt = _ForwardingAttempt(job, task, setting.worker, send, self._pipe)
+            attempt.reservation, attempt.units = reservation, units
+            reservation, units = None, NO_UNITS  # a replay is not another start
+            self._process.running = attempt
+            if request.others:
+                begin_batch(BatchCall(attempt, [Attempt(each, task, setting.worker) for each in request.others]))
+            if job_log is not None:
+                attempt.use_log(job_log)
+            outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
+            if not attempt.wants_replay or attempt.stop is not None or attempt.is_in_fork:
+                break
+        self._process.running = None
+        if attempt.is_in_fork:
+            exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
+        attempt.report_end(outcome)
+        context.run(stack.close)
 
-def _watch(send: SendMessage) -> None:
-    """Send the running job's stack at intervals, and close the connections that jobs have left unused."""
-    pause = threading.Event()  # a task may patch `time.sleep`
-    with suppress(OSError):  # the worker is gone
-        while not pause.wait(_STACK_INTERVAL):
-            if (attempt := _running) is not None and (stack := stack_of(attempt.job.id, attempt.thread_or_task)) is not None:
-                send("stack", attempt.job.id, stack)
-            attempt = None
-            close_unused()
+    def _load(self, job: Claimed, setting: messages.Setting, stack: ExitStack) -> tuple[Task[..., Any, Any], Context]:
+        """Return the job's task and the context to run it in. Raises whatever the app's modules raise."""
+        import multiprocessing
+
+        task = self._process.loader.load(setting.source)
+        task.strict_steps = setting.strict_steps or "off"  # a blueprint's task may be loaded without its app
+        self._forwarder.set_job(job.id, setting.log_settings)
+        if setting.source.hooks:
+            load_hooks(task, setting.source.hooks)
+        if multiprocessing.get_start_method(allow_none=True) is None:
+            multiprocessing.set_start_method(self._start_method, force=True)
+        core = task.client.app._core
+        self._runtimes.add(core.runtime)
+        context = inherited(core.propagator or ())
+        copied = context[mutable]
+        context.run(stack.enter_context, core.runtime.inline(lambda queue: queue == job.queue))
+        context.run(mutable.set, copied)  # as in a worker, not as in an inline run
+        return task, context
 
 
 def _stop_executors() -> None:
     """Shut down executors as Python does at exit. `multiprocessing` would first wait for their processes, forever."""
     if (shutdown := getattr(threading, "_shutdown", None)) is not None:
         shutdown()
-
-
-def _perform(
-    job: Claimed,
-    others: Sequence[Claimed],
-    pacing: Pacing,
-    setting: Setting,
-    pipe: Connection[Any, Any],
-    send: SendMessage,
-    forwarder: Forwarder,
-    start_method: str | None,
-) -> None:
-    import multiprocessing
-
-    global _running
-    source, worker, log_settings, log_mode, strict_steps = setting
-    stack = ExitStack()
-    try:
-        task = load_task(source)
-        task.strict_steps = strict_steps or "off"  # a blueprint's task may be loaded without its app
-        forwarder.set_job(job.id, log_settings)
-        if source.hooks:
-            load_hooks(task, source.hooks)
-        if multiprocessing.get_start_method(allow_none=True) is None:
-            multiprocessing.set_start_method(start_method, force=True)
-        _runtimes.add(task.client.app._core.runtime)
-        context = inherited(task.client.app._core.propagator or ())
-        copied = context[mutable]
-        context.run(stack.enter_context, task.client.app._core.runtime.inline(lambda queue: queue == job.queue))
-        context.run(mutable.set, copied)  # as in a worker, not as in an inline run
-    except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit
-        send("raised", job.id, describe_error(error))
-        send("load_failed", job.id, failure_of(error))
-        return
-    reservation, _ = pacing
-    if reservation is not None and monotonic() > reservation.start_by:
-        # A late job asks the store for another start time. Opening the store must not use up the job's timeout.
-        with suppress(RotaError):
-            _ = task.client.app.store
-    send("started", job.id, None)
-    pid = os.getpid()
-    if (job_log := None if log_mode == "off" else _ForwardingLog(log_mode, job.id, send)) is not None:
-        stack.enter_context(capturing_prints())
-    while True:
-        attempt = _running = _ForwardingAttempt(job, task, worker, send, pipe, pacing)
-        pacing = None, NO_UNITS  # a replay is not another start
-        if others:
-            begin_batch(BatchCall(attempt, [Attempt(each, task, worker) for each in others]))
-        if job_log is not None:
-            attempt.use_log(job_log)
-        outcome = context.run(perform_on_loop, attempt, timed=False) if task.is_coroutine else context.run(perform, attempt)
-        if not attempt.wants_replay or attempt.stop is not None or os.getpid() != pid:
-            break
-    _running = None
-    if os.getpid() != pid:
-        exit_forked_child(job.task, job.id, isinstance(outcome, Succeeded))
-    if attempt.log is not None:
-        attempt.log.flush()
-    if attempt.batch is not None:
-        send("items", job.id, attempt.batch.outcomes)
-    # The code that this process has loaded may be of another version.
-    if attempt.stop == MISSED or not (attempt.may_have_run or attempt.wrapped):
-        send("unstarted", job.id, None)
-    if attempt.wrapped:
-        send("wrapped", job.id, None)
-    if (raised := raised_by(attempt)) is not None:
-        if attempt.context is not None and (details := attempt.context.run(sentry_scope.exported)):
-            send("sentry", job.id, details)
-        if not attempt.is_terminated:  # the worker has its own error, with the stack at the timeout
-            send("raised", job.id, describe_error(raised.error))
-        free_error(attempt)
-    send("ended", job.id, outcome)
-    context.run(stack.close)
-
-
-def _note_signal(_number: int, _frame: FrameType | None) -> None:
-    """Note a signal that a service manager sends to every process. The worker decides when a job stops.
-
-    This is a handler, not `SIG_IGN`, because programs that the task starts would inherit `SIG_IGN`.
-    """
-    if (attempt := _running) is not None:
-        attempt.note_signal()

@@ -37,9 +37,9 @@ class ChildPool:
         """Seconds after which `prestart` kills a process that is not ready."""
         self.signal_for: SignalFor = child_process.stop_signal
         self.around_job: Callable[[Attempt], AbstractContextManager[object]] = lambda _: nullcontext()
-        """Entered in the worker's own process while an isolated one has the job. Its value becomes `main.given` there."""
+        """Entered in the worker's own process while an isolated one has the job. Its value becomes `this_process.given`."""
         self.on_relay: Callable[[Any], object] = lambda _: None
-        """Gets the values that a job passes to `main.relay`."""
+        """Gets the values that a job passes to `this_process.relay`."""
         self._by_index: dict[int, Child] = {}
         self._idle: dict[Child, set[str]] = {}
         """Each idle process and the tasks that it has run, most recently used last."""

@@ -19,16 +19,6 @@ from rota.tasks.task import Task
 
 log = logging.getLogger("rota")
 
-_apps: list[App] = []
-"""The app that this process has loaded: a factory runs once, however many jobs follow."""
-process_index = 0
-"""The number of this isolated process among those of its worker. A replacement takes that of its predecessor."""
-
-
-def inherit(app: App) -> None:
-    """Let the forks of this process use its app."""
-    _apps.append(app)
-
 
 class TaskSource(Struct, frozen=True):
     """What another process needs to load a task and to enqueue into the same store."""
@@ -61,27 +51,34 @@ def source_of(task: Task[..., Any, Any]) -> TaskSource:
     )
 
 
-def load_task(source: TaskSource) -> Task[..., Any, Any]:
-    """Load the app and return the task. Raises whatever the app's modules or its factory raise."""
-    if source.loader is not None and not _apps:
-        _apps.append(source.loader())
-    if _apps and source.name not in _apps[0].tasks:
-        importlib.import_module(source.module)  # it may declare the task without binding it to a name, as Django's do
-    task = _apps[0].tasks.get(source.name) if _apps else None
-    if task is None:
-        task = _find(source.module, source.qualname, source.name, source.store)
-        for module in source.includers:
-            with suppress(ImportError, ValueError):  # not a module, as a notebook; the blueprint then stands in for the app
-                importlib.import_module(module)
-        if task._remake is not None:
-            _adopt_defaults(task.client.app, source.defaults)
-    for module in source.resources:
-        importlib.import_module(module)
-    app = task.client.app
-    if app._core.lazy_store.url != source.store[0] or app._core.lazy_store.export() != source.store:
-        app._core.lazy_store.adopt(*source.store)
-    app.eager = source.eager
-    return task
+class TaskLoader:
+    """Loads the tasks of one process."""
+
+    def __init__(self) -> None:
+        self.app: App | None = None
+        """The app that this process has loaded or inherited. A factory runs once, however many jobs follow."""
+
+    def load(self, source: TaskSource) -> Task[..., Any, Any]:
+        """Load the app and return the task. Raises whatever the app's modules or its factory raise."""
+        if source.loader is not None and self.app is None:
+            self.app = source.loader()
+        if self.app is not None and source.name not in self.app.tasks:
+            importlib.import_module(source.module)  # it may declare the task without binding it to a name, as Django's do
+        task = None if self.app is None else self.app.tasks.get(source.name)
+        if task is None:
+            task = _find(source.module, source.qualname, source.name, source.store)
+            for module in source.includers:
+                with suppress(ImportError, ValueError):  # not a module, as a notebook; the blueprint then stands in for the app
+                    importlib.import_module(module)
+            if task._remake is not None:
+                _adopt_defaults(task.client.app, source.defaults)
+        for module in source.resources:
+            importlib.import_module(module)
+        app = task.client.app
+        if app._core.lazy_store.url != source.store[0] or app._core.lazy_store.export() != source.store:
+            app._core.lazy_store.adopt(*source.store)
+        app.eager = source.eager
+        return task
 
 
 def _adopt_defaults(app: Any, exported: Mapping[str, bytes]) -> None:

@@ -32,7 +32,7 @@ _MOVED_ON = (AttributeError, LookupError, RuntimeError, TypeError, ValueError)
 """The errors that inspecting a branch can raise if the branch keeps running meanwhile."""
 
 
-class _Attempt(Protocol):
+class _ObservedAttempt(Protocol):
     thread_or_task: object
     task: Task[..., Any, Any]
 
@@ -60,7 +60,7 @@ class Activity:
     A branch is an asyncio task or a thread that has the job or its context, or that another branch waits for.
     """
 
-    def __init__(self, attempt: _Attempt, is_leftover: Callable[[Context], bool]) -> None:
+    def __init__(self, attempt: _ObservedAttempt, is_leftover: Callable[[Context], bool]) -> None:
         """`is_leftover` returns whether a context belongs to a step that has ended.
 
         Work that such a step has left running does not count as a branch, because a replay would not start that work.
@@ -144,7 +144,7 @@ class _Walk:
     """Takes one snapshot, by following what each branch waits for."""
 
     def __init__(
-        self, attempt: _Attempt, waiting: Collection[object], caller: FrameType, is_leftover: Callable[[Context], bool]
+        self, attempt: _ObservedAttempt, waiting: Collection[object], caller: FrameType, is_leftover: Callable[[Context], bool]
     ) -> None:
         self._is_leftover = is_leftover
         self._caller = caller

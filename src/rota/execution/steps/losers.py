@@ -11,7 +11,7 @@ from itertools import count
 
 from rota._introspection import blocking
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.run import Call, Run
+from rota.execution.steps.run import Run, StepCall
 from rota.model.control import Suspend
 from rota.rules.steps.names import cancel_mark
 from rota.tasks.steps.methods import StepMethods
@@ -25,17 +25,17 @@ class Losers:
     def __init__(self, run: Run, journal: Journal) -> None:
         self._run = run
         self._journal = journal
-        self._waits: dict[str, Call] = {}
+        self._waits: dict[str, StepCall] = {}
         """The waits in progress, by step."""
         self._cancellations: Counter[str] = Counter()
         self._is_cancelled: dict[str, bool] = {}
         """By stored name, whether the task cancelled the last call of a wait while the run went on."""
-        self._watched: set[Call] = set()
+        self._watched: set[StepCall] = set()
         """The waits that can become forsaken: those for a message whose asyncio task runs nothing but `areceive_next`.
 
         Only code that awaits such an asyncio task can get the message.
         """
-        self._overtaken: set[Call] = set()
+        self._overtaken: set[StepCall] = set()
         """The watched waits that were being awaited when another call ended, and so may have lost a race."""
 
     async def make_way(self, step: str, *, blocking: bool) -> None:
@@ -51,9 +51,9 @@ class Losers:
                 f"{self._run.job.task} uses the step name {step!r} twice, while its first wait is still pending: give "
                 "each wait its own name, cancel the loser of a race, or use wait_any"
             )
-        await self._run.pause_while(Call(step, None, blocking), lambda _wake: None if earlier.is_over else _POLL)
+        await self._run.pause_while(StepCall(step, None, blocking), lambda _wake: None if earlier.is_over else _POLL)
 
-    def enter(self, call: Call) -> None:
+    def enter(self, call: StepCall) -> None:
         with self._run.lock:
             self._waits[call.step] = call
             call.cancellations = self._cancellations[call.stored]
@@ -62,7 +62,7 @@ class Losers:
                 self._watched.add(call)
                 call.is_forsaken = partial(self._is_forsaken, call)
 
-    def leave(self, call: Call, *, cancelled: bool) -> None:
+    def leave(self, call: StepCall, *, cancelled: bool) -> None:
         """Note that a call has ended, which may make other waits losers. Call this at the end of every step and wait."""
         with self._run.lock:
             if call.waits and self._waits.get(call.step) is call:
@@ -91,7 +91,7 @@ class Losers:
                 if wait in saved and is_marked_cancelled != is_cancelled:
                     self._journal.add(cancel_mark(wait, mark_count), "{}", is_due=True)
 
-    def warn_if_forsaken(self, call: Call) -> None:
+    def warn_if_forsaken(self, call: StepCall) -> None:
         """Warn if a wait has taken a message that nothing awaits. Call this when a wait returns a new outcome."""
         if call.is_forsaken():
             self._journal.warn(
@@ -99,6 +99,6 @@ class Losers:
                 "loser, or use wait_any"
             )
 
-    def _is_forsaken(self, call: Call) -> bool:
+    def _is_forsaken(self, call: StepCall) -> bool:
         """Return whether the wait has lost a race, and nothing awaits it any more although the task still runs."""
         return call in self._overtaken and not (self._run.has_ended or blocking.is_awaited(call.flow))

@@ -13,7 +13,7 @@ from itertools import dropwhile
 
 from rota.execution.dependencies import suspended_if_unavailable
 from rota.execution.steps.journal import Journal
-from rota.execution.steps.run import Call, Run
+from rota.execution.steps.run import Run, StepCall
 from rota.model import Link, State
 from rota.rules.explain.waits import gathered, wake_time
 from rota.rules.steps.names import SIGNAL, split_name
@@ -35,7 +35,7 @@ class PastWaits:
         self._page: dict[str, list[Link]] = {}
         self._reading = threading.Lock()
 
-    async def take(self, call: Call) -> list[Link] | None:
+    async def take(self, call: StepCall) -> list[Link] | None:
         """Return the links with the outcome of a past wait: its signal, the jobs of its gather, or none for a sleep.
 
         Returns `None` if the wait must be polled, because it is not past, or its outcome is large, incomplete or a failure.
@@ -67,9 +67,9 @@ class PastWaits:
             return self._page.pop(first, None)
 
     def _read(self, waits: Mapping[str, int]) -> dict[str, list[Link]]:
-        places = [(name, n) for name, count in waits.items() for n in range(1, count + 1)]
+        positions = [(name, n) for name, count in waits.items() for n in range(1, count + 1)]
         with suspended_if_unavailable():
-            links = self._run.reader().small_links(self._run.job.id, places, _MAX_BYTES)
+            links = self._run.reader().small_links(self._run.job.id, positions, _MAX_BYTES)
         self._run.check_claim()
         found: dict[str, list[Link]] = {}
         for link in sorted(links, key=lambda link: link.n):

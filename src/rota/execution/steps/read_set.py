@@ -89,7 +89,7 @@ class ReadSet:
             self._unanswered.discard(last)
             self.is_lost |= result is Appended.DIVERGED
             if result is Appended.SAVED and last is not None:
-                # A repeated write may have been stored by its first try, before the links that the run has read since. Those
+                # A repeated write may have been stored the first time, before the links that the run has read since. Those
                 # links must then stay in the read set.
                 if not is_repeat:
                     self._known.difference_update(known)

@@ -29,7 +29,7 @@ from rota.execution.steps.gathers import GatherFailed
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.rollbacks import rollback_refusal
-from rota.execution.steps.run import Call, Run, end_of_rehearsal
+from rota.execution.steps.run import Run, StepCall, end_of_rehearsal
 from rota.execution.steps.unread import Unread
 from rota.execution.steps.waits import SignalTimeout
 from rota.model.control import Halt, Suspend
@@ -61,7 +61,7 @@ class Rehearsal:
         """Why the job would fail at its next step. Only a real run can tell whether one follows."""
         self.unread = Unread()
         """The types that the task has asked of its signals and messages."""
-        self._checking: set[Call] = set()
+        self._checking: set[StepCall] = set()
         """The waits whose saved data is being compared with the call."""
         self._journal.load()
 
@@ -94,12 +94,12 @@ class Rehearsal:
 
     def note_type(self, step: str, message: str | None, kind: object) -> None:
         """Note the type for which the task waits, so that unread signals and messages can be checked against that type."""
-        type_and_wait = kind, wait_name(step, self._errors.tries[step])
+        type_and_wait = kind, wait_name(step, self._errors.counts[step])
         self.unread.signals[step] = type_and_wait
         if message is not None:
             self.unread.messages[message] = type_and_wait
 
-    async def hold_new_step(self, call: Call) -> NoReturn:
+    async def hold_new_step(self, call: StepCall) -> NoReturn:
         """Block a step that has no saved outcome, without calling its function, and then end the rehearsal."""
         if call.event is not None:
             self._replay.leave(call)
@@ -107,7 +107,7 @@ class Rehearsal:
             self.retried = call.step
         await self._hold(call, f"began the new step {call.step!r}")
 
-    async def check_wait(self, call: Call, stored_name: str, poll: Callable[[], Awaitable[T]]) -> T:
+    async def check_wait(self, call: StepCall, stored_name: str, poll: Callable[[], Awaitable[T]]) -> T:
         """Check a wait against what is saved, by calling `poll` once. `poll` raises `Suspend` if the wait is not over.
 
         If an earlier run went on after the wait, return or raise the wait's outcome. Otherwise end the run.
@@ -137,7 +137,7 @@ class Rehearsal:
                 return True
         return self._journal.went_on_after(stored)
 
-    async def _hold(self, call: Call, what: str) -> NoReturn:
+    async def _hold(self, call: StepCall, what: str) -> NoReturn:
         """Block a branch until the other branches have reached their saved steps, and then raise to end the rehearsal.
 
         `what` says how the branch got here, for the report of skipped steps.
@@ -151,7 +151,7 @@ class Rehearsal:
         raise self._run.stopped or end_of_rehearsal()
 
     @contextmanager
-    def withholding(self, reserved: AbstractContextManager[Call], *, waits: bool) -> Iterator[Call]:
+    def withholding(self, reserved: AbstractContextManager[StepCall], *, waits: bool) -> Iterator[StepCall]:
         """Surround a call. If its outcome is the last saved one, end the rehearsal instead of giving the task that outcome.
 
         The task's code after the last saved outcome may never have run, so a rehearsal must not run it. `reserved` is the
@@ -173,7 +173,7 @@ class Rehearsal:
                 raise
             self._suspend_if_complete()
 
-    def _next_refusal(self, call: Call) -> str | None:
+    def _next_refusal(self, call: StepCall) -> str | None:
         """A per-job resource or a context of `wrap_jobs` stays open until the run ends, so it affects every later step."""
         if not call.waits:
             return rollback_refusal(self._run, call.step)

@@ -57,7 +57,7 @@ _DAY = 86_400
 
 
 def stored_name(step: str, tag: str = "", number: int = 0) -> str:
-    """Return the name of the link that holds a step's value or, with `ERROR`, the error of its try with this number."""
+    """Return the name of the link that holds a step's value or, with `ERROR`, the error of its call with this number."""
     return _SEPARATOR.join((step, tag, str(number))) if tag else step
 
 

@@ -23,8 +23,8 @@ TOP = ""
 _BEGAN = "began"
 
 
-class FailedTry(SavedError, frozen=True, omit_defaults=True):
-    """The error of one try of a step."""
+class FailedCall(SavedError, frozen=True, omit_defaults=True):
+    """The error of one call of a step."""
 
     outcomes: dict[int, tuple[State, str | None]] = msgspec.field(default_factory=dict)
     """For a gather, how its jobs that had not succeeded had ended when it raised, and why, by their numbers."""
@@ -47,18 +47,18 @@ class Renewal(Struct, frozen=True, array_like=True):
 class Mark(Struct, frozen=True, omit_defaults=True):
     """Facts that a step's value has no room for, stored under the tag `SEEN`.
 
-    Under a step's name, a mark is the place at which one of its tries ended. Without a name, it describes the run. A job whose
+    Under a step's name, a mark is the place at which one of its calls ended. Without a name, it describes the run. A job whose
     steps are all called by the task function itself, and not inside each other, has marks only after a failure or a block.
     """
 
-    tries: int = 0
-    """How many errors the step had raised before this try."""
-    error: FailedTry | None = None
+    call_index: int = msgspec.field(default=0, name="tries")
+    """How many errors the step had raised before this call."""
+    error: FailedCall | None = None
     """An error that the task is not yet known to have caught."""
     waits: bool = False
     """Whether the step is a sleep, a gather or a signal."""
     before: str | None = None
-    """The event that this try ended before, if a replay had not come to its end yet."""
+    """The event that this call ended before, if a replay had not come to its end yet."""
 
     seconds: float | None = None
     """Set once steps run concurrently: how long the run had lasted when the last step began."""
@@ -85,7 +85,7 @@ class Mark(Struct, frozen=True, omit_defaults=True):
 
 
 class StoredError(NamedTuple):
-    error: FailedTry
+    error: FailedCall
     mark: str | None
     """The name of the mark that holds it, or `None` if the task is known to have caught it."""
 
@@ -95,7 +95,7 @@ class ReplayState:
     """What earlier runs of a job have saved, besides the values."""
 
     errors: dict[str, StoredError] = field(default_factory=dict)
-    """By the `ended` event of the try."""
+    """By the `ended` event of the call."""
     events: defaultdict[str, dict[str, Position]] = field(default_factory=lambda: defaultdict(dict))
     """By scope, what a replay has to come to: the stored names of values and waits, and `began` and `ended` events."""
     inside: dict[str, str] = field(default_factory=dict)
@@ -116,7 +116,7 @@ class ReplayState:
     postponed: set[str] = field(default_factory=set)
 
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
-        """Return those of these steps that have a saved value, wait or error. A try that was cancelled has done nothing."""
+        """Return those of these steps that have a saved value, wait or error. A call that was cancelled has done nothing."""
         failed = {event for event, stored in self.errors.items() if not stored.error.cancelled}
         events = (each for each in self.events[scope] if each in failed or split_name(each)[1] not in (ERROR, _BEGAN))
         saved = {split_name(event)[0] for event in events} | self.moved
@@ -124,17 +124,17 @@ class ReplayState:
 
 
 _decode_mark = msgspec.json.Decoder(Mark | None).decode
-_decode_error = msgspec.json.Decoder(FailedTry).decode
+_decode_error = msgspec.json.Decoder(FailedCall).decode
 
 
-def began(step: str, tries: int) -> str:
+def began(step: str, call_index: int) -> str:
     """Return the event of the call of a step's function."""
-    return stored_name(step, _BEGAN, tries)
+    return stored_name(step, _BEGAN, call_index)
 
 
-def ended(step: str, tries: int) -> str:
-    """Return the event at which a try returned or raised. It is also the stored name of the try's error, once caught."""
-    return stored_name(step, ERROR, tries)
+def ended(step: str, call_index: int) -> str:
+    """Return the event at which a call returned or raised. It is also the stored name of the call's error, once caught."""
+    return stored_name(step, ERROR, call_index)
 
 
 def just_before(position: Position, number: int) -> Position:
@@ -182,7 +182,7 @@ class _Reader:
         if self._replay_state.seconds is None:
             self._replay_state.unordered.add(name)
 
-    def error(self, index: int, event: str, error: FailedTry) -> None:
+    def error(self, index: int, event: str, error: FailedCall) -> None:
         earlier = [self._events[name] for step in error.after if (name := self._values.get(step, "")) in self._events]
         if not error.cancelled:  # only a mark shows that a replay comes to a step that was cancelled
             self._events.setdefault(event, (max(earlier)[0] + 0.5, index, math.inf) if earlier else (index, math.inf))
@@ -207,7 +207,7 @@ class _Reader:
             replay_state.overtaken = {each for each in self._events if split_name(each)[1] == _BEGAN}
 
     def end(self, index: int, name: str, mark: Mark, *, forgotten_at: int | None) -> None:
-        event, before = ended(split_name(name)[0], mark.tries), self._events.get(mark.before or "")
+        event, before = ended(split_name(name)[0], mark.call_index), self._events.get(mark.before or "")
         if forgotten_at is not None:
             self._replay_state.errors.pop(event, None)
             self._replay_state.retried_at[event] = (forgotten_at,)
@@ -220,7 +220,7 @@ class _Reader:
 
     def finish(self) -> ReplayState:
         replay_state = self._replay_state
-        for event in self._marked - replay_state.errors.keys():  # the step's value takes the place of that try
+        for event in self._marked - replay_state.errors.keys():  # the step's value takes the place of that call
             if self._events.pop(self._values.get(step := split_name(event)[0], ""), None):
                 replay_state.moved.add(step)
         latest = {split_name(event)[0]: scope for event, scope in replay_state.inside.items()}

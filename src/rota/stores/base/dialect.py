@@ -1,7 +1,7 @@
 """The protocol for running a store's named queries on the caller's connection.
 
 Statements are kept in pieces because each driver has its own placeholder style. An operation is a generator of queries
-(`Steps`), so that synchronous and asynchronous code can run the same logic.
+(`Queries`), so that synchronous and asynchronous code can run the same logic.
 """
 
 from __future__ import annotations
@@ -124,14 +124,14 @@ class Dialect(Protocol):
 
     A dialect may have two optional members:
 
-    - `wrap(steps)` returns `steps` with the dialect's own statements added before and after them.
+    - `wrap(queries)` returns `queries` with the dialect's own statements added before and after them.
     - If the attribute `learns_on_demand` is true, `check` raises `Unverified` instead of calling `learn`.
     """
 
     system: str
     """`postgresql` or `sqlite`."""
 
-    place: str
+    location: str
     """The store's location, for messages."""
 
     @property
@@ -151,7 +151,7 @@ class Dialect(Protocol):
         """Combine the results of the statements into the query's rows. Ids are strings, whatever type the driver uses."""
         ...
 
-    def check(self, known_as: object | None) -> Steps[None]:
+    def check(self, known_as: object | None) -> Queries[None]:
         """Verify that the connection is to the store's database. Otherwise raise `WrongDatabase`, naming both databases.
 
         `known_as` is an object that identifies the connection, or `None`. With such an object, the connection is checked only
@@ -171,16 +171,16 @@ Params = Mapping[str, object]
 Row = Sequence[Any]
 
 
-Call = tuple[str, Params]
+QueryCall = tuple[str, Params]
 """The name of a query, and its parameters."""
 
 
-Steps = Generator[Call, list[Row], T]
+Queries = Generator[QueryCall, list[Row], T]
 """A generator that yields queries to run in one transaction, receives the rows of each, and returns a result."""
 
 
 class Command(NamedTuple):
-    """A `Call` whose rows nobody reads. Steps that yield one do not use what they are sent back.
+    """A `QueryCall` whose rows nobody reads. A generator that yields one does not use what it is sent back.
 
     A transaction may send it together with its next query or its commit, which then raises the command's error.
     """

@@ -10,10 +10,10 @@ from collections.abc import Callable, Sequence
 
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup, ready
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import QueryCall, Row
 from rota.stores.postgres.pipeline import STANDBY_SUFFIX, encode_calls
 from rota.stores.postgres.pool import Pool
-from rota.stores.postgres.queries import Queries, Query
+from rota.stores.postgres.queries import Query, QueryCatalog
 from rota.stores.postgres.ranges import Ranges
 from rota.stores.postgres.session import Session
 
@@ -44,7 +44,7 @@ class PostgresChannel:
     def __init__(
         self,
         pool: Pool,
-        queries: Queries,
+        queries: QueryCatalog,
         wake_channel: str,
         ranges: Ranges,
         verify: Callable[[Session], None] | None = None,
@@ -87,7 +87,7 @@ class PostgresChannel:
         """Ignore each notification for which `is_known(payload)` is true."""
         self._pipeline.ignores = is_known
 
-    def send(self, calls: Sequence[Call], durable: bool) -> None:
+    def send(self, calls: Sequence[QueryCall], durable: bool) -> None:
         self._ranges.update_for(calls)
         with self._pool.errors:
             self._pipeline.send(self._queries, self._ranges.adapt(calls), durable)
@@ -99,7 +99,7 @@ class PostgresChannel:
                 self._pipeline.check_deadline()
             return results
 
-    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
+    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[QueryCall]) -> bool:
         """Sleep until the server sends something, `wakeup` is notified, or at most `timeout` seconds.
 
         Returns whether a notification has arrived, or the standby has ended. In that case, `on_notify` has already been sent.

@@ -14,7 +14,7 @@ from rota._utils.ids import new_id
 from rota.errors import ConfigError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
 from rota.model.batches import group_in
-from rota.stores.base.dialect import Call, Dialect, Params, Row
+from rota.stores.base.dialect import Dialect, Params, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.postgres import health
 from rota.stores.postgres.channel import PostgresChannel
@@ -23,7 +23,7 @@ from rota.stores.postgres.dialect import PostgresDialect, describe, same_databas
 from rota.stores.postgres.indexes import IndexBuilder
 from rota.stores.postgres.migrate import Migrator, schema_params
 from rota.stores.postgres.pool import PlanMode, Pool
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.ranges import Ranges
 from rota.stores.postgres.session import Session, Transaction
 from rota.stores.postgres.stalled import idle_timeout_call, terminate_stalled
@@ -33,7 +33,7 @@ from rota.stores.shared import transfer_lock
 from rota.stores.shared.chunks import Peekable
 from rota.stores.shared.lifecycle import Once
 from rota.stores.sql import rows
-from rota.stores.sql.database import Connection, Run, Send
+from rota.stores.sql.database import Connection, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import (
     add,
@@ -89,7 +89,9 @@ class PostgresDatabase:
     reads_before_locking = False
     kind = "postgres"
 
-    def __init__(self, url: str, queries: Queries, pool: Pool, auto_migrate: bool, listen_pool: Pool | None = None) -> None:
+    def __init__(
+        self, url: str, queries: QueryCatalog, pool: Pool, auto_migrate: bool, listen_pool: Pool | None = None
+    ) -> None:
         self.url = url
         self._queries = queries
         self._pool = pool
@@ -189,11 +191,11 @@ class PostgresDatabase:
         with self._pool.session(self._queries, "custom" if query in _CUSTOM_PLAN_READS else "generic") as session:
             return session.send(self._ranges.adapt([(query, params)]))[0]
 
-    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
         self._ranges.update_for(calls)
         return self._run_with_retries(lambda session: session.send(self._ranges.adapt(calls), durable), plan_mode="generic")
 
-    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+    def transaction(self, func: Callable[[RunQuery], T], *, index_scans: bool = False) -> T:
         def attempt(session: Session) -> T:
             tx = Transaction(session, self._ranges.adapt, durable=True)
             result = func(tx)
@@ -202,8 +204,8 @@ class PostgresDatabase:
 
         return self._run_with_retries(attempt, plan_mode="generic" if index_scans else "custom")
 
-    def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
-        def with_lock_timeout(run: Run) -> list[Lost]:
+    def rescue(self, func: Callable[[RunQuery], list[Lost]]) -> list[Lost]:
+        def with_lock_timeout(run: RunQuery) -> list[Lost]:
             run("set_lock_timeout", {"timeout": _RESCUE_LOCK_TIMEOUT})
             return func(run)
 
@@ -237,7 +239,7 @@ class PostgresDatabase:
             return None
         return transfer_lock.from_json(found[0][0])
 
-    def under_transfer_lock(self, lock_id: str, func: Callable[[Run], T]) -> T:
+    def under_transfer_lock(self, lock_id: str, func: Callable[[RunQuery], T]) -> T:
         return self.transaction(lambda run: under_transfer_lock(run, self._queries.schema, lock_id, func))
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
@@ -262,7 +264,7 @@ class PostgresDatabase:
         return self._insert_few(first, now) if first else []
 
     def set_idle(self, worker: str, asleep: bool, poll: Micros | None = None) -> None:
-        record: Call = ("set_idle", {"worker": worker, "asleep": asleep, "wake_channel": self._wake_channel, "poll": poll})
+        record: QueryCall = ("set_idle", {"worker": worker, "asleep": asleep, "wake_channel": self._wake_channel, "poll": poll})
         self.idle_channel = None if poll is None else self._wake_channel
         if asleep:
             self.send([record], durable=False)

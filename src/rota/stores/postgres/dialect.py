@@ -12,10 +12,10 @@ from weakref import WeakSet
 import psycopg
 
 from rota.errors import StoreError, StoreUnavailable
-from rota.stores.base.dialect import Params, Row, Statement, Steps, Template, Unverified, postgres_error_details, template
+from rota.stores.base.dialect import Params, Queries, Row, Statement, Template, Unverified, postgres_error_details, template
 from rota.stores.postgres.errors import translate
 from rota.stores.postgres.jit import without_jit
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.shared.lifecycle import Once
 from rota.stores.sql import migrate
 
@@ -37,8 +37,8 @@ class PostgresDialect:
 
     def __init__(
         self,
-        queries: Queries,
-        place: str,
+        queries: QueryCatalog,
+        location: str,
         read: Callable[[str, Params], list[Row]],
         address: Address | None = None,
         opened: Once | None = None,
@@ -50,7 +50,7 @@ class PostgresDialect:
         self._opened = opened or Once()
         self._queries = queries
         # The store's location, for messages.
-        self.place = place
+        self.location = location
         # Runs a query on one of the store's own connections.
         self._read = read
         self._templates: dict[str, Template] = {}
@@ -70,18 +70,18 @@ class PostgresDialect:
         [found] = answers
         return [[str(cell) if isinstance(cell, UUID) else cell for cell in row] for row in found]
 
-    def wrap(self, steps: Steps[T]) -> Steps[T]:
+    def wrap(self, queries: Queries[T]) -> Queries[T]:
         """Add the statements that must surround Rota's work in the caller's transaction."""
-        return without_jit(steps)
+        return without_jit(queries)
 
-    def in_utf8(self, steps: Steps[T], connection: object) -> Steps[T]:
-        """Run the steps in UTF-8 if the connection has another encoding. Only psycopg 3 adapts to a change of encoding."""
+    def in_utf8(self, queries: Queries[T], connection: object) -> Queries[T]:
+        """Run the queries in UTF-8 if the connection has another encoding. Only psycopg 3 adapts to a change of encoding."""
         if not isinstance(connection, psycopg.BaseConnection) or connection.closed:
-            return steps
+            return queries
         encoding = connection.info.parameter_status("client_encoding")
-        return steps if encoding in {"UTF8", None} else _in_utf8(steps, str(encoding))
+        return queries if encoding in {"UTF8", None} else _in_utf8(queries, str(encoding))
 
-    def check(self, known_as: object | None) -> Steps[None]:
+    def check(self, known_as: object | None) -> Queries[None]:
         """Raise `Unverified` unless the caller's connection is known to lead to the store's database.
 
         `known_as` is the driver's connection, under which a passed check is cached. `None` disables the cache.
@@ -93,13 +93,13 @@ class PostgresDialect:
         same_address = self._address is not None and _address_of(known_as) == self._address
         is_verified = False
         if same_address:
-            is_verified = self._opened.is_done or (yield from without_jit(self._open_steps()))
+            is_verified = self._opened.is_done or (yield from without_jit(self._open_queries()))
         if not is_verified:
             [identity] = yield from without_jit(self._identity())
             # A mismatch is not final, because a restart of the server makes `home` out of date. After `Unverified`, Rota calls
             # `learn` and checks once more.
             if self.home is None or not same_database(identity, self.home):
-                home_text = self.place if self.home is None else describe(self.home)
+                home_text = self.location if self.home is None else describe(self.home)
                 raise Unverified(
                     f"the connection leads to {describe(identity)}, but the store is in {home_text}: pass a connection to the "
                     "store's own database, or make the call without one after your commit"
@@ -107,12 +107,12 @@ class PostgresDialect:
         if known_as is not None:
             self._checked.add(known_as)
 
-    def may(self, table: str) -> Steps[tuple[bool, bool]]:
+    def may(self, table: str) -> Queries[tuple[bool, bool]]:
         """Return whether the caller's connection may read one of Rota's tables, and whether it may change it."""
         [(read, write)] = yield "may", {"schema": self._queries.schema, "table": table}
         return read, write
 
-    def _open_steps(self) -> Steps[bool]:
+    def _open_queries(self) -> Queries[bool]:
         """Open the store on the caller's connection, and return whether that worked.
 
         The result is `False` if the role may not read `rota_migrations`. It is also `False` if a migration is needed, because
@@ -172,9 +172,9 @@ class PostgresDialect:
                     f"your connection to Postgres does not work ({driver}): check that it is open and not in use elsewhere"
                 )
             case _:
-                return translate(driver, self.place)
+                return translate(driver, self.location)
 
-    def _identity(self) -> Steps[list[Row]]:
+    def _identity(self) -> Queries[list[Row]]:
         return (yield "server_identity", self._identity_params())
 
     def _identity_params(self) -> Params:
@@ -197,10 +197,10 @@ class PostgresDialect:
         return cached
 
 
-def _in_utf8(steps: Steps[T], encoding: str) -> Steps[T]:
+def _in_utf8(queries: Queries[T], encoding: str) -> Queries[T]:
     yield "set_encoding", {"name": "UTF8"}
     try:
-        result = yield from steps
+        result = yield from queries
     except Exception:
         with suppress(Exception):  # an aborted transaction rejects this, and its rollback restores the setting
             yield "set_encoding", {"name": encoding}

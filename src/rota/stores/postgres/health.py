@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from rota.model import StoreHealth, StoreWarning
 from rota.stores.base.dialect import Params, Row
 from rota.stores.postgres.errors import NOTIFY_QUEUE_REMEDY
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 
 _CONNECTION_SHARE = 0.9
 """The share of the server's connections in use at which a warning is given."""
@@ -22,7 +22,7 @@ _ENCODINGS = frozenset({"UTF8", "SQL_ASCII"})
 """The database encodings that store any text. SQL_ASCII stores the bytes without converting them."""
 
 
-def check(read: Callable[[str, Params], list[Row]], queries: Queries) -> StoreHealth:
+def check(read: Callable[[str, Params], list[Row]], queries: QueryCatalog) -> StoreHealth:
     """Return the server's clock, facts and warnings. `read` runs a named query, and opens the store if necessary."""
     names = {"jobs_table": queries.table("rota_jobs"), "finished_table": queries.table("rota_history")}
     [row] = read("health", names | {"now": None})
@@ -116,7 +116,7 @@ def _encoding(database: str, encoding: str) -> dict[StoreWarning, str]:
     return {StoreWarning.ENCODING: text}
 
 
-def _grants(rows: Sequence[Row], queries: Queries) -> dict[StoreWarning, str]:
+def _grants(rows: Sequence[Row], queries: QueryCatalog) -> dict[StoreWarning, str]:
     # The application may have tables that start with rota_ too. `qualify` changes only the names of Rota's own.
     granted = [(role, table) for _, role, table in rows if table is not None and queries.qualify(table) != table]
     if not granted:

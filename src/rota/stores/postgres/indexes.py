@@ -16,7 +16,7 @@ from rota.model import Migration
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.migrate import schema_params
 from rota.stores.postgres.pool import Pool
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
 from rota.stores.sql import migrate
 from rota.stores.sql.migrate import ConcurrentIndex
@@ -35,7 +35,7 @@ _EXIT_GRACE = 1.0
 class IndexBuilder:
     """Builds the missing and invalid indexes on a connection of its own, in one process at a time."""
 
-    def __init__(self, pool: Pool, queries: Queries) -> None:
+    def __init__(self, pool: Pool, queries: QueryCatalog) -> None:
         self._pool = pool
         self._queries = queries
         self._stopping = threading.Event()

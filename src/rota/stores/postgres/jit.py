@@ -12,7 +12,7 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import Final, TypeVar
 
-from rota.stores.base.dialect import Steps
+from rota.stores.base.dialect import Queries
 
 T = TypeVar("T")
 
@@ -34,21 +34,21 @@ SIMPLE_QUERIES: Final = frozenset(
 """The queries that enqueue or complete a single job, or open a transaction. They are never compiled, and return no floats."""
 
 
-def without_jit(steps: Steps[T]) -> Steps[T]:
+def without_jit(queries: Queries[T]) -> Queries[T]:
     """Turn JIT off before the first step that needs it, and restore it for the rest of the caller's transaction."""
     was_on: bool | None = None  # `None` until the first query that needs JIT off
-    # The loop passes each call on, and ends when the steps raise `StopIteration` with their result.
+    # The loop passes each call on, and ends when the generator raises `StopIteration` with its result.
     try:
-        call = next(steps)
+        call = next(queries)
         while True:
             try:
                 if was_on is None and call[0] not in SIMPLE_QUERIES:
                     was_on = bool((yield JIT_OFF, {}))
                 rows = yield call
-            except Exception as error:  # noqa: BLE001  # the steps handle it or raise it again
-                call = steps.throw(error)
+            except Exception as error:  # noqa: BLE001  # the generator handles it or raises it again
+                call = queries.throw(error)
             else:
-                call = steps.send(rows)
+                call = queries.send(rows)
     except StopIteration as end:
         result: T = end.value
     except Exception:

@@ -12,7 +12,7 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.base.dialect import Params, Row
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
 from rota.stores.postgres.stalled import idle_timeout_call
 from rota.stores.sql import migrate, queries
@@ -207,7 +207,7 @@ class Migrator:
         )
 
 
-def schema_params(compiled: Queries) -> Params:
+def schema_params(compiled: QueryCatalog) -> Params:
     """Return the names of the schema and the migrations table as query parameters."""
     return {"schema": compiled.schema, "migrations": compiled.table("rota_migrations")}
 

@@ -20,11 +20,11 @@ from psycopg.errors import error_from_result
 
 from rota._utils.fork import in_every_child
 from rota._utils.wakeup import ready
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import QueryCall, Row
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.errors import NoReply
 from rota.stores.postgres.jit import JIT_OFF, POOLED_SETTINGS, SIMPLE_QUERIES
-from rota.stores.postgres.queries import Queries, Query
+from rota.stores.postgres.queries import Query, QueryCatalog
 
 _DONE = pq.ExecStatus.PIPELINE_SYNC
 _ROWS = pq.ExecStatus.TUPLES_OK
@@ -35,7 +35,7 @@ _ASYNC_COMMIT_QUERIES = frozenset(
     form + query for form in ("", "plain_") for query in ("claim", "claim_merged", "claim_in_ranges", "claim_merged_in_ranges")
 ) | {"plain_claim_status"}
 """Queries that turn off `synchronous_commit` themselves."""
-_ASYNC_COMMIT: Call = ("async_commit", {})
+_ASYNC_COMMIT: QueryCall = ("async_commit", {})
 _SETTINGS = frozenset({"async_commit", "idle_timeout", "async_commit_idle_timeout", JIT_OFF})
 """Queries that only change a setting for their transaction. Their results are discarded."""
 _PIPELINES: WeakSet[Pipeline] = WeakSet()
@@ -54,7 +54,7 @@ _JIT_OFF: EncodedCall = (JIT_OFF, Query(JIT_OFF, POOLED_SETTINGS, qualify=str), 
 _IN_TRANSACTION = (pq.TransactionStatus.INTRANS, pq.TransactionStatus.INERROR)
 
 
-def encode_calls(queries: Queries, calls: Sequence[Call], durable: bool) -> list[EncodedCall]:
+def encode_calls(queries: QueryCatalog, calls: Sequence[QueryCall], durable: bool) -> list[EncodedCall]:
     """Encode the calls, preceded by one that turns off `synchronous_commit` unless they must be `durable`."""
     settings = () if durable or _ASYNC_COMMIT_QUERIES.issuperset(name for name, _ in calls) else (_ASYNC_COMMIT,)
     encoded: list[EncodedCall] = []
@@ -146,7 +146,7 @@ class Pipeline:
             self._libpq.exit_pipeline_mode()
         return self._connection
 
-    def send(self, queries: Queries, calls: Sequence[Call], durable: bool = True) -> None:
+    def send(self, queries: QueryCatalog, calls: Sequence[QueryCall], durable: bool = True) -> None:
         """Send the calls as one transaction, or as part of the open one.
 
         If not `durable`, the commit does not wait for the disk.

@@ -16,7 +16,7 @@ from rota.errors import StoreError, StoreUnavailable
 from rota.stores.postgres.connection import Connection, connect
 from rota.stores.postgres.errors import READ_ONLY, NoReply, translate
 from rota.stores.postgres.pipeline import Pipeline
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
 from rota.stores.postgres.url import PostgresUrl
 from rota.stores.shared.errors import ErrorTranslator
@@ -83,7 +83,7 @@ class Pool:
         self._connections.move_idle_to(clone._connections)
         return clone
 
-    def session(self, queries: Queries, plan_mode: PlanMode = "custom") -> PooledConnection:
+    def session(self, queries: QueryCatalog, plan_mode: PlanMode = "custom") -> PooledConnection:
         """Borrow a connection for one operation: `with pool.session(queries) as session`. Errors are translated."""
         return PooledConnection(self, queries, plan_mode)
 
@@ -202,7 +202,7 @@ class PooledConnection:
 
     __slots__ = ("_generation", "_pipeline", "_plan_mode", "_pool", "_queries")
 
-    def __init__(self, pool: Pool, queries: Queries, plan_mode: PlanMode) -> None:
+    def __init__(self, pool: Pool, queries: QueryCatalog, plan_mode: PlanMode) -> None:
         self._pool = pool
         self._queries = queries
         self._plan_mode = plan_mode

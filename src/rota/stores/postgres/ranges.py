@@ -25,7 +25,7 @@ from typing import NamedTuple, cast
 import msgspec
 
 from rota._utils.clock import Micros, monotonic
-from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.base.dialect import Params, QueryCall, Row
 from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json
 
@@ -134,7 +134,7 @@ class Ranges:
         self._uses: dict[_Partition, float] = {}
         """How often each partition was used lately. Threads may lose each other's counts."""
 
-    def update_for(self, calls: Sequence[Call]) -> None:
+    def update_for(self, calls: Sequence[QueryCall]) -> None:
         """Call `update` if `adapt` may change one of these calls."""
         if not _ADAPTED.isdisjoint(query for query, _ in calls):
             self.update()
@@ -175,7 +175,7 @@ class Ranges:
         self._skipping = None
         self._skipping_held = {}
 
-    def adapt(self, calls: Sequence[Call]) -> Sequence[Call]:
+    def adapt(self, calls: Sequence[QueryCall]) -> Sequence[QueryCall]:
         """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
         return [self._adapt(*call) if call[0] in _ADAPTED else call for call in calls]
 
@@ -199,7 +199,7 @@ class Ranges:
         for partition in partitions:
             self._uses[partition] = self._uses.get(partition, 0) + 1
 
-    def _adapt(self, query: str, params: Params) -> Call:
+    def _adapt(self, query: str, params: Params) -> QueryCall:
         survey = self._survey
         if query in _CLAIMS:
             survey = self._survey_for_claim(cast("str | None", params.get("skip")))

@@ -811,7 +811,7 @@ create function rota_enqueue(
                 return job.id;
             end if;
         end if;
-        -- The same as `replace_steps` in a caller's transaction.
+        -- The same as `replace_queries` in a caller's transaction.
         if may_debounce then
             update ROTA_JOBS set key_waiting = true
             where key = ROTA_ENQUEUE.key and task = ROTA_ENQUEUE.task
@@ -868,7 +868,7 @@ create function rota_enqueue(
             return job.id;
         end if;
     end loop;
-    -- The same as `follow_predecessor_steps` in a caller's transaction.
+    -- The same as `follow_predecessor_queries` in a caller's transaction.
     if may_debounce and (predecessor is not null or may_miss_predecessor) then
         if predecessor is not null then
             insert into ROTA_LINKS (job, name, n, parent, is_strict, output, stage)

@@ -7,10 +7,10 @@ from contextlib import contextmanager
 
 import psycopg
 
-from rota.stores.base.dialect import Call, Command, Params, Row
+from rota.stores.base.dialect import Command, Params, QueryCall, Row
 from rota.stores.postgres.jit import POOLED_SETTINGS
 from rota.stores.postgres.pipeline import Pipeline
-from rota.stores.postgres.queries import Queries
+from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.stalled import idle_timeout_call
 from rota.stores.sql.database import PipelinedRun
 
@@ -21,7 +21,7 @@ _MAX_QUEUED = 16
 class Session:
     """Runs named queries on a borrowed connection."""
 
-    def __init__(self, pipeline: Pipeline, queries: Queries) -> None:
+    def __init__(self, pipeline: Pipeline, queries: QueryCatalog) -> None:
         self._pipeline = pipeline
         self.queries = queries
         self.lock_timeout: str | None = None
@@ -30,7 +30,7 @@ class Session:
     def run(self, query: str, params: Params) -> list[Row]:
         return self.send([(query, params)])[0]
 
-    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
         """Run queries in one round trip, as one transaction or as part of the open one."""
         if self.lock_timeout is not None:
             first_query, _ = calls[0]
@@ -87,7 +87,7 @@ class Transaction(PipelinedRun):
     `adapt` may replace the calls before they are sent.
     """
 
-    def __init__(self, session: Session, adapt: Callable[[Sequence[Call]], Sequence[Call]], durable: bool) -> None:
+    def __init__(self, session: Session, adapt: Callable[[Sequence[QueryCall]], Sequence[QueryCall]], durable: bool) -> None:
         self._session = session
         self._adapt = adapt
         self._settings = idle_timeout_call(durable)
@@ -102,7 +102,7 @@ class Transaction(PipelinedRun):
         if len(self._queued) >= _MAX_QUEUED:
             self.send([])
 
-    def send(self, calls: Sequence[Call]) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall]) -> list[list[Row]]:
         queued, self._queued = self._queued, []
         calls = self._adapt([*queued, *calls])
         if self._begun:
@@ -111,7 +111,7 @@ class Transaction(PipelinedRun):
         results = self._session.send([("begin", {}), self._settings, *calls])
         return results[1 + len(queued) :]  # 1 is for BEGIN; the pipeline has already discarded the result of `_settings`
 
-    def send_and_commit(self, calls: Sequence[Call]) -> list[list[Row]]:
+    def send_and_commit(self, calls: Sequence[QueryCall]) -> list[list[Row]]:
         results = self.send([*calls, ("commit", {})])
         self._begun = False
         return results[:-1]

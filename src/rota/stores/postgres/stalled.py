@@ -11,7 +11,7 @@ import logging
 import psycopg
 
 from rota.errors import StoreError
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.postgres.queries import QUERY_MARKER
 from rota.stores.sql.database import Send
 
@@ -21,7 +21,7 @@ _IDLE_TIMEOUT = "15s"
 """How long a transaction may wait for its client."""
 
 
-def idle_timeout_call(durable: bool) -> Call:
+def idle_timeout_call(durable: bool) -> QueryCall:
     """Return the call that makes Postgres abort the current transaction if its client stalls between statements."""
     return ("idle_timeout" if durable else "async_commit_idle_timeout"), {"timeout": _IDLE_TIMEOUT}
 

@@ -17,7 +17,7 @@ from rota.stores.postgres.session import Session
 from rota.stores.postgres.stalled import idle_timeout_call
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.transfer_lock import TABLES, check_acquirable, check_held, error_text, sql_literal, to_json
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import RunQuery
 
 T = TypeVar("T")
 
@@ -25,13 +25,13 @@ _LOCK_TIMEOUT = 5.0
 """Seconds to wait for writing transactions to end. New writers queue behind the wait."""
 
 
-def current(run: Run, schema: str) -> TransferLock | None:
+def current(run: RunQuery, schema: str) -> TransferLock | None:
     """Return the schema's transfer lock, if any, without waiting for table locks."""
     found = run("transfer_lock", {"schema": schema})
     return transfer_lock.from_json(found[0][0]) if found else None
 
 
-def under_transfer_lock(run: Run, schema: str, id: str, func: Callable[[Run], T]) -> T:
+def under_transfer_lock(run: RunQuery, schema: str, id: str, func: Callable[[RunQuery], T]) -> T:
     """Run `func` with the transfer lock bypassed for the current transaction only."""
     run("lock_jobs", {})
     check_held(current(run, schema), id)

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from rota._utils.wakeup import Wakeup
 from rota.errors import NotSupported
 from rota.stores.postgres.pool import Pool
-from rota.stores.postgres.queries import Queries, Query
+from rota.stores.postgres.queries import Query, QueryCatalog
 from rota.stores.postgres.session import Session
 
 
@@ -18,7 +18,7 @@ class PostgresWatch:
     A trigger reads the table when jobs finish and notifies the listener, so it works whichever version of Rota finishes them.
     """
 
-    def __init__(self, pool: Pool, queries: Queries) -> None:
+    def __init__(self, pool: Pool, queries: QueryCatalog) -> None:
         if pool.pooled:
             raise NotSupported("notifications do not pass through a transaction pooler")
         self._pool = pool

@@ -15,7 +15,7 @@ from rota.stores.redis.search import find
 
 _PER_SCRIPT = 50
 """Jobs or links per script call. The number is small, because the server reads each value whole before it cuts the value."""
-_links = msgpack.Decoder(list[links.PlacedLink]).decode
+_links = msgpack.Decoder(list[links.FoundLink]).decode
 
 
 class RedisPreviews:
@@ -51,7 +51,7 @@ def _bytes_for(length: int) -> int:
     return 4 * (length + 1)
 
 
-def _read_links(client: Client, job: str, places: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
-    for batch in batched(places, min(step, _PER_SCRIPT)):
+def _read_links(client: Client, job: str, positions: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
+    for batch in batched(positions, min(step, _PER_SCRIPT)):
         reply = client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
-        yield from links.placed_links(job, batch, _links(reply))
+        yield from links.found_links(job, batch, _links(reply))

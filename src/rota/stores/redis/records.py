@@ -142,7 +142,7 @@ class _Registered(NamedTuple):
     supervisor: str | None
 
 
-Attempt = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
+AttemptFields = tuple[int, int, str | None, Micros, str, Micros, str | None, str | None, str | None]
 """[claim, attempt, worker, ended at, outcome, took, type, message, trace]"""
 
 NUMBERS = {name: number for number, name in enumerate(Fields.__struct_fields__, 1)}
@@ -180,7 +180,7 @@ _pauses = msgpack.Decoder(tuple[Micros, list[tuple[str, list[Any]]]]).decode
 _Pause = tuple[Micros, Micros | None, str]
 """[paused at, until, by]"""
 _key_holders = msgpack.Decoder(list[int | str]).decode
-_attempt = msgpack.Decoder(Attempt).decode
+_attempt = msgpack.Decoder(AttemptFields).decode
 _Task = tuple[str, int, int]
 """[queue, priority, max attempts]"""
 _tasks = msgpack.Decoder(list[tuple[str, list[Any], Micros | None, bool, str, str]]).decode
@@ -516,7 +516,7 @@ def attempts(packed: Sequence[bytes], causes: str | bytes | None) -> list[Attemp
     return attempt_rows([_attempt(each) for each in packed], causes)
 
 
-def attempt_rows(attempts: Sequence[Attempt], causes: str | bytes | None) -> list[AttemptRow]:
+def attempt_rows(attempts: Sequence[AttemptFields], causes: str | bytes | None) -> list[AttemptRow]:
     """Build the rows of a job's attempts. An attempt without an exception has a `failure` only if a reason was given."""
     by_claim = json.decode(causes or "{}", type=dict[int, str])
     rows = []

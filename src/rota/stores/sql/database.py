@@ -9,23 +9,23 @@ from typing import Protocol, TypeVar
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferLock
-from rota.stores.base.dialect import Call, Command, Dialect, Params, Row, Steps
+from rota.stores.base.dialect import Command, Dialect, Params, Queries, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.waiters import JobWatch
 
 T = TypeVar("T")
 
 
-Run = Callable[[str, Params], list[Row]]
+RunQuery = Callable[[str, Params], list[Row]]
 """Runs a named query inside the current transaction, and returns its rows."""
 
 
-Send = Callable[[Sequence[Call]], list[list[Row]]]
+Send = Callable[[Sequence[QueryCall]], list[list[Row]]]
 """Runs several named queries in one round trip, inside the current transaction."""
 
 
 class PipelinedRun(ABC):
-    """A `Run` for which each query costs a round trip, and which can save those of commands."""
+    """A `RunQuery` for which each query costs a round trip, and which can save those of commands."""
 
     @abstractmethod
     def __call__(self, query: str, params: Params, /) -> list[Row]: ...
@@ -35,7 +35,7 @@ class PipelinedRun(ABC):
         """Send the command ahead of the next query or of the commit, in the same round trip."""
 
 
-def execute(run: Run, query: str, params: Params) -> None:
+def execute(run: RunQuery, query: str, params: Params) -> None:
     """Run a query whose rows nobody reads, as a `Command`. Do not change `params` afterwards."""
     if isinstance(run, PipelinedRun):
         run.queue(Command(query, params))
@@ -43,16 +43,16 @@ def execute(run: Run, query: str, params: Params) -> None:
         run(query, params)
 
 
-def run_steps(run: Run, steps: Steps[T]) -> T:
-    """Run each query that `steps` yields, send the rows back into the generator, and return the generator's result."""
+def run_queries(run: RunQuery, queries: Queries[T]) -> T:
+    """Run each query that `queries` yields, send the rows back into the generator, and return the generator's result."""
     try:
-        call = next(steps)
+        call = next(queries)
         while True:
             if isinstance(call, Command):
                 execute(run, *call)
-                call = steps.send([])
+                call = queries.send([])
             else:
-                call = steps.send(run(*call))
+                call = queries.send(run(*call))
     except StopIteration as stop:
         result: T = stop.value
         return result
@@ -66,7 +66,7 @@ class Connection(Protocol):
     wakes_one: bool
     """Whether a new job may wake only this worker, and none of the other idle workers."""
 
-    def send(self, calls: Sequence[Call], durable: bool) -> None:
+    def send(self, calls: Sequence[QueryCall], durable: bool) -> None:
         """Send the calls as one transaction. Results arrive later, in the order of the transactions."""
         ...
 
@@ -74,7 +74,7 @@ class Connection(Protocol):
         """Return the results of the oldest transaction, or `None` if they have not arrived. Raises if it failed."""
         ...
 
-    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
+    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[QueryCall]) -> bool:
         """See `WorkerChannel.wait`. On a notification, `on_notify` is sent immediately and not durably."""
         ...
 
@@ -112,18 +112,18 @@ class Database(Protocol):
         """Run one read-only query."""
         ...
 
-    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
         """Run the calls as one transaction in one round trip. If not `durable`, a power failure may undo the commit."""
         ...
 
-    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+    def transaction(self, func: Callable[[RunQuery], T], *, index_scans: bool = False) -> T:
         """Run `func` in a transaction. The transaction may be retried, so `func` must have no other side effects.
 
         With `index_scans`, the queries use indexes whatever the planner's statistics say.
         """
         ...
 
-    def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
+    def rescue(self, func: Callable[[RunQuery], list[Lost]]) -> list[Lost]:
         """Like `transaction`, for rescuing the jobs of workers that may be frozen while they hold row locks.
 
         If it can, the database aborts transactions that have stalled for long. If another transaction is still in the way, this
@@ -145,7 +145,7 @@ class Database(Protocol):
 
     def current_transfer_lock(self) -> TransferLock | None: ...
 
-    def under_transfer_lock(self, lock_id: str, func: Callable[[Run], T]) -> T:
+    def under_transfer_lock(self, lock_id: str, func: Callable[[RunQuery], T]) -> T:
         """Like `transaction`, but `func` may write despite the transfer lock with this id."""
         ...
 

@@ -1,7 +1,7 @@
 """Inserts jobs, and resolves conflicts on their ids and unique keys.
 
-A function that returns `Steps` is a generator: it yields each query and receives the query's rows. The same code can therefore
-run on the store's connection and on the caller's. The parameter `lock` is true in the caller's transaction.
+A function that returns `Queries` is a generator: it yields each query and receives the query's rows. The same code can
+therefore run on the store's connection and on the caller's. The parameter `lock` is true in the caller's transaction.
 """
 
 from __future__ import annotations
@@ -12,19 +12,19 @@ from itertools import chain, groupby
 from rota._utils.clock import Micros
 from rota.errors import NotSupported
 from rota.model import Inserted, NewJob
-from rota.stores.base.dialect import Call, Steps
+from rota.stores.base.dialect import Queries, QueryCall
 from rota.stores.shared.chunks import MAX_CHARACTERS, MAX_JOBS, chunked, has_options, is_linked
 from rota.stores.shared.collisions import IdCollision, check_repeats, identity
 from rota.stores.sql import rows
 from rota.stores.sql.batches.items import insert_item_call
-from rota.stores.sql.database import Run, run_steps
+from rota.stores.sql.database import RunQuery, run_queries
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.keys import lasting
-from rota.stores.sql.keys.debounce import follow_predecessor_steps, replace_steps
+from rota.stores.sql.keys.debounce import follow_predecessor_queries, replace_queries
 from rota.stores.sql.keys.locks import wait_for_lock
 
 
-def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
+def insert_one_call(job: NewJob, now: Micros | None, *, callers: bool) -> QueryCall | None:
     """Return the one query that inserts a plain job or a batch's item, or `None` if the job's options need more queries.
 
     The query returns a row if the job was added. `callers` is true in the caller's transaction.
@@ -49,15 +49,15 @@ def all_inserted(jobs: Iterable[NewJob]) -> list[Inserted]:
     return [Inserted(job.id) for job in jobs]
 
 
-def add(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
+def add(run: RunQuery, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Insert jobs and their links. Jobs without options take one statement, plus a lookup if an id or a key is taken."""
     if not any(map(has_options, jobs)):
-        return run_steps(run, add_steps(jobs, now))
+        return run_queries(run, add_queries(jobs, now))
     linker = Linker(now)
     return linker.link(run, add_detached(run, list(linker.detach(jobs)), now))
 
 
-def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
+def add_requests(run: RunQuery, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Insert jobs, some of which belong to requests with an idempotency key.
 
     The keys of all requests are reserved first, before the jobs are split into chunks.
@@ -72,17 +72,17 @@ def add_requests(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[I
     return lasting.add_requests(run, jobs, now, add_all)
 
 
-def add_detached(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
+def add_detached(run: RunQuery, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
     """Like `add`, for jobs whose links the calling function has already taken off with its own `Linker`."""
-    return run_steps(run, _add_with_options(jobs, now, lock=False))
+    return run_queries(run, _add_with_options(jobs, now, lock=False))
 
 
-def resolve_skipped(run: Run, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
-    """Return the results for jobs that an insert skipped; see `resolve_skipped_steps`."""
-    return run_steps(run, resolve_skipped_steps(jobs, now))
+def resolve_skipped(run: RunQuery, jobs: Sequence[NewJob], now: Micros | None) -> list[Inserted]:
+    """Return the results for jobs that an insert skipped; see `resolve_skipped_queries`."""
+    return run_queries(run, resolve_skipped_queries(jobs, now))
 
 
-def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
+def insert_queries(jobs: Iterable[NewJob], now: Micros | None) -> Queries[list[Inserted]]:
     """Insert all jobs or none inside the caller's transaction, which may commit even if this raises.
 
     A new job with `key_waiting` may find a waiting job that already has its key. That waiting job cannot be claimed until the
@@ -100,20 +100,20 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
         added = yield call
         if added:
             return all_inserted(first)
-        return (yield from resolve_skipped_steps(first, now, lock=True))
+        return (yield from resolve_skipped_queries(first, now, lock=True))
     linker = Linker(now)
     # One chunk without links is also all or nothing by itself.
     if second is None and not any(map(is_linked, first)):
-        inserted = yield from _insert_chunk_steps(list(linker.detach(first)), now)
-        yield from linker.steps(inserted, callers=True)
+        inserted = yield from _insert_chunk_queries(list(linker.detach(first)), now)
+        yield from linker.queries(inserted, callers=True)
         return inserted
     # Anything else needs a savepoint. `mark` sets it, `back_to_mark` rolls back to it, and `unmark` releases it.
     yield "mark", {}
     try:
         results: list[Inserted] = []
         for chunk in chain([first, second or []], chunks):
-            results += yield from _insert_chunk_steps(list(linker.detach(chunk)), now)
-        yield from linker.steps(results, callers=True)
+            results += yield from _insert_chunk_queries(list(linker.detach(chunk)), now)
+        yield from linker.queries(results, callers=True)
     except Exception:
         yield "back_to_mark", {}
         raise
@@ -121,13 +121,13 @@ def insert_steps(jobs: Iterable[NewJob], now: Micros | None) -> Steps[list[Inser
     return results
 
 
-def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[list[Inserted]]:
+def _insert_chunk_queries(jobs: Sequence[NewJob], now: Micros | None) -> Queries[list[Inserted]]:
     """Insert one chunk in the caller's transaction, and return the results in the order of `jobs`."""
     if len(jobs) == 1 and not has_options(jobs[0]):
         added = yield "insert_one", rows.job_params(jobs[0], now)
         if added:
             return [Inserted(jobs[0].id)]
-        return (yield from resolve_skipped_steps(jobs, now, lock=True))
+        return (yield from resolve_skipped_queries(jobs, now, lock=True))
     if not jobs:
         return []
     ordered = sorted(jobs, key=key_order)
@@ -135,22 +135,22 @@ def _insert_chunk_steps(jobs: Sequence[NewJob], now: Micros | None) -> Steps[lis
     return restore_order(jobs, ordered, results)
 
 
-def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool) -> Steps[list[Inserted]]:
+def _add_with_options(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool) -> Queries[list[Inserted]]:
     """Insert jobs that may have lasting keys (`key_for`) or be debounced."""
     if not any(map(has_options, jobs)):
-        return (yield from add_steps(jobs, now, lock=lock))
+        return (yield from add_queries(jobs, now, lock=lock))
     if any(job.key_for is not None for job in jobs):
-        return (yield from lasting.add_steps(jobs, now, lambda free: _add_in_groups(free, now, lock)))
+        return (yield from lasting.add_queries(jobs, now, lambda free: _add_in_groups(free, now, lock)))
     return (yield from _add_in_groups(jobs, now, lock))
 
 
-def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> Steps[list[Inserted]]:
+def _add_in_groups(jobs: Sequence[NewJob], now: Micros | None, lock: bool) -> Queries[list[Inserted]]:
     """Insert consecutive ordinary jobs in one statement, and merge consecutive debounced calls with the same key."""
     results: list[Inserted] = []
     for debounce_key, group in groupby(jobs, _debounce_key):
         first, *rest = group
         if debounce_key is None:
-            results += yield from add_steps([first, *rest], now, lock=lock)
+            results += yield from add_queries([first, *rest], now, lock=lock)
             continue
         results.append((yield from _debounce(first, calls=1, now=now, lock=lock)))
         # Each call overwrites the one before it, so only the last of the remaining calls needs to be written.
@@ -164,32 +164,32 @@ def _debounce_key(job: NewJob) -> tuple[str, str | None] | None:
     return (job.task, job.key) if job.replace else None
 
 
-def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Steps[Inserted]:
+def _debounce(job: NewJob, calls: int, now: Micros | None, lock: bool) -> Queries[Inserted]:
     """Overwrite the waiting job that has this job's key, or else insert the job.
 
     `job` is the last of `calls` consecutive calls with that key.
     """
     while True:
-        holder = yield from replace_steps(job, calls, now, callers=lock)
+        holder = yield from replace_queries(job, calls, now, callers=lock)
         if holder is not None:
             return Inserted(holder, existed=True)
-        [inserted] = yield from add_steps([job], now)
+        [inserted] = yield from add_queries([job], now)
         # If the job existed, a concurrent call took the key first. The next pass of the loop overwrites that call's job.
         if not inserted.existed:
-            yield from follow_predecessor_steps(job, now, callers=lock)
+            yield from follow_predecessor_queries(job, now, callers=lock)
             return inserted
 
 
-def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
+def add_queries(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Queries[list[Inserted]]:
     """Insert jobs in one statement, and look up the jobs that the statement skipped.
 
-    The calling function deals with links, lasting keys and debouncing. `lock` is as in `resolve_skipped_steps`.
+    The calling function deals with links, lasting keys and debouncing. `lock` is as in `resolve_skipped_queries`.
     """
     [[added, added_ids, *_]] = yield rows.insert_call(jobs, now)
     if added == len(jobs):
         return all_inserted(jobs)
     try:
-        return (yield from resolve_skipped_steps(jobs, now, lock=lock))
+        return (yield from resolve_skipped_queries(jobs, now, lock=lock))
     except IdCollision:
         # The caller's transaction may still commit. So delete the jobs that were added, to make the insert all or nothing. A
         # savepoint would cost every insert of several jobs two more round trips.
@@ -198,7 +198,7 @@ def add_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False)
         raise
 
 
-def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Steps[list[Inserted]]:
+def resolve_skipped_queries(jobs: Sequence[NewJob], now: Micros | None, *, lock: bool = False) -> Queries[list[Inserted]]:
     """Return the result for each job, after an insert has skipped some of the jobs because their id or their key was taken.
 
     Raises `IdCollision` if an id belongs to a different job. If the conflicting job is gone by now, the skipped job is
@@ -228,7 +228,7 @@ def resolve_skipped_steps(jobs: Sequence[NewJob], now: Micros | None, *, lock: b
         else:
             missing.append(job)
     if missing:
-        inserted = yield from add_steps(missing, now, lock=lock)
+        inserted = yield from add_queries(missing, now, lock=lock)
         results.update(zip((job.id for job in missing), inserted, strict=True))
     return [results[job.id] for job in jobs]
 

@@ -15,7 +15,7 @@ from typing import NamedTuple
 from rota.errors import SchemaMismatch
 from rota.model import Migration
 from rota.stores.sql import queries
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import RunQuery
 
 log = logging.getLogger("rota")
 
@@ -119,7 +119,7 @@ def functions(dialect: str) -> list[str]:
     return [match[1] for statement in _statements(dialect, newest(dialect)) if (match := _CREATE_FUNCTION.match(statement))]
 
 
-def dropped_tables(run: Run, dialect: str) -> list[str]:
+def dropped_tables(run: RunQuery, dialect: str) -> list[str]:
     """Return the tables that are missing although their migration has run.
 
     The list is empty if a newer Rota has migrated the store, because that release may have dropped a table on purpose.
@@ -131,7 +131,7 @@ def dropped_tables(run: Run, dialect: str) -> list[str]:
     return [name for name in tables(dialect, version) if name not in existing]
 
 
-def restore_tables(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
+def restore_tables(run: RunQuery, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
     """Create the dropped tables again, empty, and return a step name for each table. The caller holds the migration lock."""
     dropped = dropped_tables(run, dialect)
     if not dropped:
@@ -152,12 +152,12 @@ def restore_tables(run: Run, execute_sql: Callable[[str], None], dialect: str) -
     return [f"restore_{name}" for name in dropped]
 
 
-def _stored_version(run: Run) -> int:
+def _stored_version(run: RunQuery) -> int:
     """Return the number of the latest migration that has run, or 0."""
     return run("version", {})[0][0] or 0
 
 
-def _existing_tables(run: Run) -> set[str]:
+def _existing_tables(run: RunQuery) -> set[str]:
     return {name for (name,) in run("existing_tables", {})}
 
 
@@ -182,7 +182,7 @@ def required_version(dialect: str) -> int:
     return max(number for number, name, text in queries.migrations(dialect) if not compatibility(name, text)[0])
 
 
-def is_compatible(run: Run, dialect: str) -> bool:
+def is_compatible(run: RunQuery, dialect: str) -> bool:
     """Return whether the store's schema is up to date, so that this process can use it without migrating.
 
     The function's name refers to the store and this process, and not to compatible migrations.
@@ -205,7 +205,7 @@ def check(needed: int, dialect: str) -> None:
         )
 
 
-def mismatch_error(run: Run | None, dialect: str, where: str) -> SchemaMismatch:
+def mismatch_error(run: RunQuery | None, dialect: str, where: str) -> SchemaMismatch:
     """Return the error for outdated or missing tables that this process may not migrate.
 
     `run` is `None` if there are no tables.
@@ -229,7 +229,7 @@ def script(dialect: str) -> list[tuple[str, str]]:
     return steps
 
 
-def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
+def pending(run: RunQuery | None, dialect: str, sizes: Mapping[str, int]) -> list[Migration]:
     """Return the migrations that `migrate` would run, preceded by a step for each dropped table that has to be restored.
 
     `sizes` maps each table to its row count. `run` is `None` if the store has no tables.
@@ -252,7 +252,7 @@ def pending(run: Run | None, dialect: str, sizes: Mapping[str, int]) -> list[Mig
     return steps
 
 
-def migrate(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
+def migrate(run: RunQuery, execute_sql: Callable[[str], None], dialect: str) -> list[str]:
     """Run the pending scripts and return their names. The caller's transaction must hold the migration lock."""
     if is_compatible(run, dialect):
         return []
@@ -275,7 +275,7 @@ def migrate(run: Run, execute_sql: Callable[[str], None], dialect: str) -> list[
     return ran
 
 
-def _refuse_unrecorded_tables(run: Run, dialect: str) -> None:
+def _refuse_unrecorded_tables(run: RunQuery, dialect: str) -> None:
     """Raise `SchemaMismatch` if some of Rota's tables exist, although no migration is recorded."""
     left = sorted(_existing_tables(run).intersection(tables(dialect, newest(dialect))))
     if left:
@@ -360,7 +360,7 @@ def table_of(statement: str) -> str | None:
     return None
 
 
-def shut_out(run: Run, version: int) -> None:
+def shut_out(run: RunQuery, version: int) -> None:
     """Stop the live workers that do not support this schema version from claiming, without waiting for their next heartbeat."""
     # `suspend_outdated` renames the workers, and waits for their claims in progress. Only a second statement can see the jobs
     # of those claims, and so which workers have jobs.

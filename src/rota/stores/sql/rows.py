@@ -37,7 +37,7 @@ from rota.model.queries import FailedJob
 from rota.model.workflows import Continuation
 from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import CONTINUED, stored_name
-from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.base.dialect import Params, QueryCall, Row
 from rota.stores.shared import worker_retentions
 from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 from rota.stores.sql.outcomes import End
@@ -65,7 +65,7 @@ _numbers = attrgetter(*_NUMERIC_FIELDS)
 _NO_ID = "00000000-0000-0000-0000-000000000000"
 
 
-def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> Call:
+def insert_call(jobs: Sequence[NewJob], now: Micros | None) -> QueryCall:
     """Return the query that inserts jobs.
 
     Each job is sent as an array of `NewJob`'s fields. But if all jobs have the same options, and `insert_alike` supports those
@@ -113,7 +113,7 @@ def job_params(job: NewJob, now: Micros | None) -> Params:
     }
 
 
-def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> Call:
+def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool) -> QueryCall:
     """Return the claim query.
 
     `scans_dead_rows` is whether the database's claims have to read past the index entries of deleted jobs. If so, the claim
@@ -131,7 +131,7 @@ def claim_call(request: ClaimRequest, now: Micros | None, scans_dead_rows: bool)
     return "claim", params | {"positions": as_json([_position(queue, request.behind.get(queue)) for queue in queues])}
 
 
-def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Call:
+def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> QueryCall:
     """Return the query for the first queued jobs, which a claim under limits then admits or holds."""
     queues = list(dict.fromkeys(request.queues))
     params = {"queues": queues, "limit": limit, "now": now} | claim_bounds(request)
@@ -142,7 +142,7 @@ def candidates_call(request: ClaimRequest, limit: int, now: Micros | None) -> Ca
     return "candidates", params
 
 
-def has_queued_call(request: ClaimRequest) -> Call:
+def has_queued_call(request: ClaimRequest) -> QueryCall:
     """Return the query that shows, without a lock, whether the claim would find a job."""
     if request.skip_tasks:
         return "has_queued_skipping", {"queues": list(request.queues), "skip": as_json(request.skip_tasks)}
@@ -168,7 +168,7 @@ def claimed(rows: Iterable[Row]) -> list[Claimed]:
     return jobs
 
 
-def locked_completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
+def locked_completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[QueryCall]:
     """Return the queries of `charge_calls` and then of `completion_calls`, for use on the store's own connections.
 
     If there are charges, or if several queries write the jobs' rows, all jobs are locked first. Locking them query by query
@@ -183,7 +183,9 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
     return calls
 
 
-def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()) -> list[Call]:
+def charge_calls(
+    worker: str, completions: Sequence[Completion], now: Micros | None, done: Container[str] = ()
+) -> list[QueryCall]:
     """Return the queries for the completions' charges, to run before the queries for their outcomes.
 
     A charge corrects the number of units that a job has used under a rate limit. `done` has the ids of the jobs that are known
@@ -208,7 +210,7 @@ def charge_calls(worker: str, completions: Sequence[Completion], now: Micros | N
     ]
 
 
-def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[Call]:
+def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[QueryCall]:
     """Return the queries that record these outcomes. Each returns the ids of the jobs whose claim was still current.
 
     The outcomes are sorted into four queries. `succeed` and `fail` move jobs to the history, and `fail` also takes cancelled
@@ -220,7 +222,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     drop: dict[str, End] = {}
     dropped_outcomes: dict[str, End] = {}
     requeue: dict[str, End] = {}
-    continued: list[Call] = []
+    continued: list[QueryCall] = []
     for completion in completions:
         id, claim, took = completion.id, completion.claim, completion.took
         # A fast path for the common case, a succeeded job that is kept. The `match` below would take longer than all the other
@@ -283,7 +285,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
             own_wait = requeue[id].wait or 0
             requeue[id] = replace(requeue[id], wait=own_wait + completion.slack, own_wait=own_wait)
     written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
-    calls: list[Call] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
+    calls: list[QueryCall] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
         outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
         before_drop = -2 if requeue else -1  # `drop` is the last call, unless `put_back` follows it
@@ -292,11 +294,11 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
     return continued + calls
 
 
-def _continuation_calls(worker: str, job: str, claim: int, continuation: Continuation) -> list[Call]:
+def _continuation_calls(worker: str, job: str, claim: int, continuation: Continuation) -> list[QueryCall]:
     """Return the queries that come before the outcome of a job that continues as new. The first query locks the job."""
     own = {"job_id": job, "worker": worker, "number": claim}
     names = {"names": list(continuation.names), "kept_names": [old for old, _ in continuation.signals]}
-    calls: list[Call] = [
+    calls: list[QueryCall] = [
         ("continue_job", own | {"args": continuation.args, "job_version": continuation.version}),
         ("continue_attempts", own),
         ("continue_steps", own | names),
@@ -310,7 +312,7 @@ def _continuation_calls(worker: str, job: str, claim: int, continuation: Continu
     return calls
 
 
-def wake_call(completions: Sequence[Completion], now: Micros | None) -> Call:
+def wake_call(completions: Sequence[Completion], now: Micros | None) -> QueryCall:
     """Return the query that wakes workers for requeued jobs.
 
     A released job wakes all workers, because only a few of them may know its task.
@@ -323,7 +325,7 @@ def wake_call(completions: Sequence[Completion], now: Micros | None) -> Call:
     }
 
 
-def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> Call:
+def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]], *, adopted: bool = False) -> QueryCall:
     """Return the query that stores permits. `by_partition` maps each partition to its jobs' claims, by job id."""
     return "insert_permits", {
         "permits": as_json([(*partition, len(taken), taken) for partition, taken in by_partition.items()]),
@@ -331,7 +333,7 @@ def insert_permits_call(by_partition: Mapping[tuple[str, str], Mapping[str, int]
     }
 
 
-def release_permits_calls(completions: Sequence[Completion], now: Micros | None) -> list[Call]:
+def release_permits_calls(completions: Sequence[Completion], now: Micros | None) -> list[QueryCall]:
     """Return the queries that mark partitions for a recheck and start cooldowns, to run after the completions.
 
     A completion's `permits` are the partitions in which its job had permits, and its `cooldowns` are the partitions that begin
@@ -341,7 +343,7 @@ def release_permits_calls(completions: Sequence[Completion], now: Micros | None)
     limited = [completion for completion in completions if completion.permits or completion.cooldowns]
     freed = {partition for completion in limited for partition in completion.permits}
     cooldowns = [(*partition, completion.cooldown_for) for completion in limited for partition in completion.cooldowns]
-    calls: list[Call] = []
+    calls: list[QueryCall] = []
     if cooldowns:
         partitions = freed.union((name, key) for name, key, _ in cooldowns)
         calls += [

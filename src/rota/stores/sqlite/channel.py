@@ -15,7 +15,7 @@ from typing import NamedTuple, Protocol, cast
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
 from rota.errors import StoreUnavailable
-from rota.stores.base.dialect import Call, Params, Row
+from rota.stores.base.dialect import Params, QueryCall, Row
 from rota.stores.sqlite.inotify import watch_files
 
 _POLL_INTERVAL = 0.008
@@ -75,7 +75,10 @@ class DirectChannel:
     wakes_one = False
 
     def __init__(
-        self, send: Callable[[Sequence[Call], bool], list[list[Row]]], read: Callable[[str, Params], list[Row]], watch: Watch
+        self,
+        send: Callable[[Sequence[QueryCall], bool], list[list[Row]]],
+        read: Callable[[str, Params], list[Row]],
+        watch: Watch,
     ) -> None:
         self._send = send
         self._read = read
@@ -86,7 +89,7 @@ class DirectChannel:
         """Whether the last `_has_work` found that a claim may get a job."""
         self._results: deque[list[list[Row]] | Exception] = deque()
 
-    def send(self, calls: Sequence[Call], durable: bool) -> None:
+    def send(self, calls: Sequence[QueryCall], durable: bool) -> None:
         try:
             self._results.append(self._send(calls, durable))
         except Exception as error:  # noqa: BLE001  # `poll` raises it
@@ -100,7 +103,7 @@ class DirectChannel:
             raise result
         return result
 
-    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[Call]) -> bool:
+    def wait(self, timeout: float, wakeup: Wakeup, on_notify: Sequence[QueryCall]) -> bool:
         """Sleep until a wake-up or a commit, and return whether a commit ended the sleep.
 
         `on_notify` is empty, or has one claim query. With a claim query, a commit counts only if `_has_work` finds work. The

@@ -10,12 +10,12 @@ from urllib.parse import unquote, urlsplit
 from rota._utils.clock import Duration, Micros, machine_now
 from rota.errors import ConfigError, NotSupported
 from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, StoreWarning, TransferLock
-from rota.stores.base.dialect import Call, Dialect, Params, Row
+from rota.stores.base.dialect import Dialect, Params, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.options import flag, seconds
 from rota.stores.sql import migrate as sql_migrate
-from rota.stores.sql.database import Connection, Run, Send
+from rota.stores.sql.database import Connection, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached, insert_one_call, resolve_skipped
 from rota.stores.sql.key_values import SqlKeyValues, schema
@@ -145,21 +145,21 @@ class SqliteDatabase:
         self.open()
         return self._engine.read(query, params)
 
-    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
         self.open()
         return self._engine.write(lambda cursor: [run_call(cursor, query, params) for query, params in calls], durable)
 
-    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+    def transaction(self, func: Callable[[RunQuery], T], *, index_scans: bool = False) -> T:
         self.open()
         return self._engine.write(lambda cursor: func(cursor.run), durable=True)
 
-    def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
+    def rescue(self, func: Callable[[RunQuery], list[Lost]]) -> list[Lost]:
         # This is an ordinary transaction, because SQLite has no way to break the file lock of a frozen process.
         return self.transaction(func)
 
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
         def run_all(cursor: Cursor) -> T:
-            def send(calls: Sequence[Call]) -> list[list[Row]]:
+            def send(calls: Sequence[QueryCall]) -> list[list[Row]]:
                 return [run_call(cursor, query, params) for query, params in calls]
 
             # `func` takes two senders, of which the second may also commit. Here the engine commits after `func` returns.
@@ -181,7 +181,7 @@ class SqliteDatabase:
             return None
         return self._engine.read_transaction(lambda cursor: transfer_lock.current(cursor.run))
 
-    def under_transfer_lock(self, lock_id: str, func: Callable[[Run], T]) -> T:
+    def under_transfer_lock(self, lock_id: str, func: Callable[[RunQuery], T]) -> T:
         self.open()
         return self._engine.write(lambda cursor: transfer_lock.under_transfer_lock(cursor, lock_id, func), durable=True)
 
@@ -197,7 +197,7 @@ class SqliteDatabase:
         if first is None:
             return []
 
-        def write(run: Run) -> list[Inserted]:
+        def write(run: RunQuery) -> list[Inserted]:
             results = add_detached(run, first, current_time)
             for chunk in chunks:
                 results += add_detached(run, chunk, current_time)
@@ -211,7 +211,7 @@ class SqliteDatabase:
             self._engine.users += 1
         return self._engine.ready(auto_migrate)
 
-    def _insert_one(self, job: NewJob, call: Call, current_time: Micros) -> list[Inserted]:
+    def _insert_one(self, job: NewJob, call: QueryCall, current_time: Micros) -> list[Inserted]:
         """Insert one job without encoding it as JSON. A second query is needed only if the insert skips the job."""
         self.open()
         query, params = call

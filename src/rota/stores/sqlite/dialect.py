@@ -12,7 +12,7 @@ from typing import cast
 import msgspec
 
 from rota.errors import StoreError, StoreUnavailable
-from rota.stores.base.dialect import Params, Row, Statement, Steps, Template, Value, WrongDatabase, template
+from rota.stores.base.dialect import Params, Queries, Row, Statement, Template, Value, WrongDatabase, template
 from rota.stores.sqlite.errors import translate
 from rota.stores.sqlite.files import FileId, deleted_but_open, file_id, open_under
 from rota.stores.sqlite.queries import bind, query_statements
@@ -32,8 +32,8 @@ class SqliteDialect:
 
     system = "sqlite"
 
-    def __init__(self, place: str, files: Callable[[], list[Row]]) -> None:
-        self.place = place
+    def __init__(self, location: str, files: Callable[[], list[Row]]) -> None:
+        self.location = location
         """The store's path, for messages."""
         self.home: str | None = None
         """The store's path as SQLite reports it, or `None` until `learn` has run."""
@@ -61,7 +61,7 @@ class SqliteDialect:
                 return list(plain)
         return []
 
-    def check(self, known_as: object | None) -> Steps[None]:
+    def check(self, known_as: object | None) -> Queries[None]:
         callers_files = yield "files", {}
         path = _main_file(callers_files)
         if self.home is None:
@@ -113,25 +113,25 @@ class SqliteDialect:
         name = getattr(driver, "sqlite_errorname", "")
         if name == "SQLITE_BUSY_SNAPSHOT":
             return StoreUnavailable(
-                f"the SQLite file {self.place} has changed since your transaction first read it, so the transaction cannot "
+                f"the SQLite file {self.location} has changed since your transaction first read it, so the transaction cannot "
                 "write: roll it back and run it again, and start writing transactions with `begin immediate`"
             )
         if name.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")):
             return StoreUnavailable(
-                f"the SQLite file {self.place} is locked by another transaction, for longer than your connection's timeout: "
+                f"the SQLite file {self.location} is locked by another transaction, for longer than your connection's timeout: "
                 "raise that, or find the transaction that stays open"
             )
         if name.startswith("SQLITE_READONLY") and name != "SQLITE_READONLY_DBMOVED":
             return StoreUnavailable(
-                f"your connection to the SQLite file {self.place} is read-only ({driver}): open it without mode=ro and "
+                f"your connection to the SQLite file {self.location} is read-only ({driver}): open it without mode=ro and "
                 "query_only, or check the permissions of the file and its directory"
             )
         if not name and isinstance(driver, sqlite3.ProgrammingError):  # raised by the driver, not by SQLite
             return StoreUnavailable(
-                f"your connection to the SQLite file {self.place} does not work ({driver}): check that it is open and used in "
-                "the thread that it belongs to"
+                f"your connection to the SQLite file {self.location} does not work ({driver}): check that it is open and used "
+                "in the thread that it belongs to"
             )
-        return translate(driver, Path(self.place), 0)
+        return translate(driver, Path(self.location), 0)
 
 
 def _main_file(files: Sequence[Row]) -> str:

@@ -8,13 +8,13 @@ from typing import TypeVar
 from rota.model import TransferLock
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.transfer_lock import TABLES, check_acquirable, check_held, error_text, sql_literal, to_json
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import RunQuery
 from rota.stores.sqlite.queries import Cursor
 
 T = TypeVar("T")
 
 
-def current(run: Run) -> TransferLock | None:
+def current(run: RunQuery) -> TransferLock | None:
     """Return the transfer lock, if any. Call it in a transaction, or its table may be dropped between the two reads."""
     if not run("has_transfer_lock", {}):
         return None
@@ -44,7 +44,7 @@ def release(cursor: Cursor, lock: TransferLock) -> bool:
     return True
 
 
-def under_transfer_lock(cursor: Cursor, id: str, func: Callable[[Run], T]) -> T:
+def under_transfer_lock(cursor: Cursor, id: str, func: Callable[[RunQuery], T]) -> T:
     """Run `func` with the transfer lock bypassed for the current transaction only."""
     check_held(current(cursor.run), id)
     cursor.run("bypass_transfer_lock", {"lifted": True})

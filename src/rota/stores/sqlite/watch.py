@@ -6,7 +6,7 @@ from collections.abc import Collection
 
 from rota._utils.clock import monotonic
 from rota._utils.wakeup import Wakeup
-from rota.stores.sql.database import Run
+from rota.stores.sql.database import RunQuery
 from rota.stores.sqlite.channel import Watch
 
 _MIN_PAUSE = 0.002
@@ -17,7 +17,7 @@ _PAUSE_FACTOR = 4
 class SqliteWatch:
     """A `JobWatch` that stores nothing."""
 
-    def __init__(self, read: Run, commits: Watch) -> None:
+    def __init__(self, read: RunQuery, commits: Watch) -> None:
         self._read = read
         self._commits = commits
         self._writes: dict[str, int | None] = {}

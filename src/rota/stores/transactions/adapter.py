@@ -1,8 +1,4 @@
-"""The connection adapter protocols, and helpers that run a store's queries on a caller's connection.
-
-In this package, "steps" are not the steps of a task. They are a `Steps` generator, which yields a store's queries and receives
-the rows of each query.
-"""
+"""The connection adapter protocols, and helpers that run a store's queries on a caller's connection."""
 
 from __future__ import annotations
 
@@ -12,7 +8,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Any, NamedTuple, NoReturn, Protocol, TypeVar, runtime_checkable
 from weakref import ref
 
-from rota.stores.base.dialect import Call, Dialect, Row, Statement, Steps, WrongDatabase
+from rota.stores.base.dialect import Dialect, Queries, QueryCall, Row, Statement, WrongDatabase
 
 if TYPE_CHECKING:  # loaded by the first enqueue on a connection
     from rota.stores.transactions.uncommitted import Uncommitted
@@ -62,8 +58,8 @@ class ConnectionAdapter(Protocol):
         """Verify that the connection is to the store's database, leaving no new transaction open. Raises `WrongDatabase`."""
         ...
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
-        """Run the steps in the caller's transaction.
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
+        """Run the queries in the caller's transaction.
 
         If no transaction is open, this method begins one, as the caller's own statements would. The caller commits that
         transaction, except in autocommit mode, where this method commits it after the last query.
@@ -96,7 +92,7 @@ class AsyncConnectionAdapter(Protocol):
 
     async def acheck(self, dialect: Dialect) -> None: ...
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T: ...
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T: ...
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None: ...
 
@@ -216,63 +212,64 @@ class Watch:
         """Stop observing."""
 
 
-def execute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:
-    """Run the queries that the steps yield, and return the steps' result. Errors are thrown into the generator.
+def execute_queries(queries: Queries[T], dialect: Dialect, execute: Callable[[Statement], Sequence[Row]]) -> T:
+    """Run each query that the generator yields, and return the generator's result. Errors are thrown into the generator.
 
-    The steps yield each query as a `Call`: the query's name and its parameters. The dialect turns one query into one or more
-    statements. The loop ends when the steps raise `StopIteration` with their result.
+    The dialect turns one query into one or more statements.
     """
     try:
-        call = next(steps)
+        call = next(queries)
         while True:
             try:
                 results = [execute(statement) for statement in dialect.statements(*call)]
-            except Exception as error:  # noqa: BLE001  # the steps handle it or raise it again
-                call = steps.throw(error)
+            except Exception as error:  # noqa: BLE001  # the generator handles it or raises it again
+                call = queries.throw(error)
             else:
-                call = steps.send(dialect.rows(call[0], results))
+                call = queries.send(dialect.rows(call[0], results))
     except StopIteration as end:
         result: T = end.value
         return result
 
 
-async def aexecute_steps(steps: Steps[T], dialect: Dialect, execute: Callable[[Statement], Awaitable[Sequence[Row]]]) -> T:
+async def aexecute_queries(
+    queries: Queries[T], dialect: Dialect, execute: Callable[[Statement], Awaitable[Sequence[Row]]]
+) -> T:
     try:
-        call = next(steps)
+        call = next(queries)
         while True:
             try:
                 results = [await execute(statement) for statement in dialect.statements(*call)]
             except Exception as error:  # noqa: BLE001
-                call = steps.throw(error)
+                call = queries.throw(error)
             else:
-                call = steps.send(dialect.rows(call[0], results))
+                call = queries.send(dialect.rows(call[0], results))
     except StopIteration as end:
         result: T = end.value
         return result
 
 
-def in_utf8(steps: Steps[T], dialect: Dialect, connection: object) -> Steps[T]:
-    """Let the steps send and read any text, whatever encoding the caller chose for the driver's connection."""
-    convert: Callable[[Steps[T], object], Steps[T]] | None = getattr(dialect, "in_utf8", None)
-    return steps if convert is None else convert(steps, connection)
+def in_utf8(queries: Queries[T], dialect: Dialect, connection: object) -> Queries[T]:
+    """Let the queries send and read any text, whatever encoding the caller chose for the driver's connection."""
+    convert: Callable[[Queries[T], object], Queries[T]] | None = getattr(dialect, "in_utf8", None)
+    return queries if convert is None else convert(queries, connection)
 
 
-def if_needed(check: Steps[None]) -> Steps[None] | None:
-    """Return the steps of a check, or `None` if the check has no query to run and so needs no transaction."""
+def if_needed(check: Queries[None]) -> Queries[None] | None:
+    """Return the queries of a check, or `None` if the check has no query to run and so needs no transaction."""
     first = next(check, None)
     return None if first is None else _resumed(check, first)
 
 
 # Continues a generator whose first call, `call`, has already been taken from it.
-def _resumed(steps: Steps[None], call: Call) -> Steps[None]:
+def _resumed(queries: Queries[None], call: QueryCall) -> Queries[None]:
     with suppress(StopIteration):
         while True:
             try:
                 rows = yield call
-            except Exception as error:  # noqa: BLE001  # the steps handle it or raise it again
-                call = steps.throw(error)
+            except Exception as error:  # noqa: BLE001  # the generator handles it or raises it again
+                call = queries.throw(error)
             else:
-                call = steps.send(rows)
+                call = queries.send(rows)
 
 
 def cache_key(connection: object) -> object | None:

@@ -11,8 +11,8 @@ from typing import TypeVar
 import aiosqlite
 
 from rota._introspection.class_swap import require_observed
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Watch, aexecute_steps
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement
+from rota.stores.transactions.adapter import Activity, Watch, aexecute_queries
 from rota.stores.transactions.closing import AsyncClosing, follow
 from rota.stores.transactions.sqlite import LEGACY_CONTROL, begin_statement, require_autocommit_access
 from rota.stores.transactions.uncommitted import Uncommitted
@@ -37,10 +37,10 @@ class AiosqliteConnection:
             raise dialect.meaning(sqlite3.ProgrammingError(error)) from error
         await self._execute(dialect.check(None), dialect)
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             async with _in_transaction(self.native):
-                return await self._execute(steps, dialect)
+                return await self._execute(queries, dialect)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
@@ -57,7 +57,7 @@ class AiosqliteConnection:
             require_observed(self.native, "aiosqlite")
         return Watch(transaction)
 
-    async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
             async with self.native.cursor() as cursor:
                 cursor.row_factory = None  # override the caller's row factory
@@ -65,7 +65,7 @@ class AiosqliteConnection:
                 return [] if cursor.description is None else list(await cursor.fetchall())
 
         try:
-            return await aexecute_steps(steps, dialect, execute)
+            return await aexecute_queries(queries, dialect, execute)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 

@@ -12,8 +12,8 @@ import asyncpg
 
 from rota._introspection.class_swap import observe, original, require_observed
 from rota._introspection.private_parts import missing
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, cache_key, if_needed
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_queries, cache_key, if_needed
 from rota.stores.transactions.disconnect import terminate_soon
 from rota.stores.transactions.uncommitted import Uncommitted, close_cause, forget, open_transactions
 
@@ -40,10 +40,10 @@ class AsyncpgConnection:
         if check := if_needed(dialect.check(cache_key(connection))):
             await self.arun(check, dialect)
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             async with _in_transaction(self.native):
-                return await self._execute(steps, dialect)
+                return await self._execute(queries, dialect)
         except _ERRORS as error:
             raise dialect.meaning(error) from error
 
@@ -66,13 +66,13 @@ class AsyncpgConnection:
         require_observed(transaction.connection(), "asyncpg")
         return _Watch(transaction)
 
-    async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         async def execute(statement: Statement) -> list[Row]:
             text, values = statement.numbered()
             return [tuple(row) for row in await self.native.fetch(text, *values)]
 
         try:
-            return await aexecute_steps(steps, dialect, execute)
+            return await aexecute_queries(queries, dialect, execute)
         except _ERRORS as error:
             raise dialect.meaning(error) from error
 

@@ -64,9 +64,9 @@ class Closing:
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
-                    visible_before = adapter.run(transaction.visible_steps(), dialect)
+                    visible_before = adapter.run(transaction.visible_queries(), dialect)
                     original(self).rollback()
-                    visible_after = adapter.run(transaction.visible_steps(), dialect)
+                    visible_after = adapter.run(transaction.visible_queries(), dialect)
                     original(self).rollback()  # the second read has begun a transaction
                     transaction.report_among(visible_before - visible_after, cause)
         finally:
@@ -93,9 +93,9 @@ class AsyncClosing:
                 if transaction is not None:
                     adapter = self._rota_adapter(self)
                     dialect = transaction.calls[-1].dialect
-                    visible_before = await adapter.arun(transaction.visible_steps(), dialect)
+                    visible_before = await adapter.arun(transaction.visible_queries(), dialect)
                     await original(self).rollback()
-                    visible_after = await adapter.arun(transaction.visible_steps(), dialect)
+                    visible_after = await adapter.arun(transaction.visible_queries(), dialect)
                     await original(self).rollback()  # the second read has begun a transaction
                     transaction.report_among(visible_before - visible_after, cause)
         finally:

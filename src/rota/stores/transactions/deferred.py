@@ -26,7 +26,7 @@ _OUTAGE_SECONDS = 3.0
 _HOLD: Micros = 10 * SECOND
 
 T = TypeVar("T")
-Attempt = Callable[[Callable[[], None]], None]
+RetryingWriter = Callable[[Callable[[], None]], None]
 """Calls a function that writes, and may call it again after an error."""
 
 
@@ -37,7 +37,7 @@ class Deferred(ABC):
         self.store = store
         self.done = False
 
-    def __call__(self, attempt: Attempt = operator.call) -> None:
+    def __call__(self, attempt: RetryingWriter = operator.call) -> None:
         """Write through `attempt`. A failure is also logged, because a caller that catches it may assume a rollback."""
         try:
             attempt(self.run)

@@ -17,8 +17,8 @@ from django.db.utils import Error
 from rota._introspection.class_swap import observe, original
 from rota._introspection.private_parts import require
 from rota.errors import ConfigError
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_steps, if_needed
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, cache_key, execute_queries, if_needed
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.deferred import Commit, Deferred
 from rota.stores.transactions.disconnect import disconnect, wait_until_closed
@@ -100,10 +100,10 @@ class DjangoConnection:
             with transaction.atomic(self.native.alias) if needs_transaction else nullcontext():
                 self._execute(check, dialect)
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             with self._in_transaction():
-                return self._execute(steps, dialect)
+                return self._execute(queries, dialect)
         except TransactionManagementError:  # its message already explains that the atomic block has failed
             raise
         except Error as error:
@@ -136,7 +136,7 @@ class DjangoConnection:
         elif self.system != "sqlite" or self.native.connection.in_transaction:
             yield
         else:
-            # The steps may start with a savepoint, before which sqlite3 begins no transaction. Releasing that savepoint would
+            # The queries may start with a savepoint, before which sqlite3 begins no transaction. Releasing that savepoint would
             # then commit, so begin the transaction here.
             with self.native.cursor() as cursor:
                 cursor.execute(f"begin {self.native.settings_dict['OPTIONS'].get('transaction_mode') or ''}")
@@ -146,13 +146,13 @@ class DjangoConnection:
                 self.native.connection.rollback()  # the transaction contains none of the caller's work
                 raise
 
-    def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
             with self.native.cursor() as cursor:
                 cursor.execute(*statement.formatted())
                 return [] if cursor.description is None else list(cursor.fetchall())
 
-        return execute_steps(steps, dialect, execute)
+        return execute_queries(queries, dialect, execute)
 
 
 class _Committing:

@@ -13,14 +13,14 @@ from rota._utils.loops import running_loop
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import Changed, Edit, Inserted, Lost, NewJob, State, Transition
 from rota.stores.base import Store
-from rota.stores.base.dialect import Call, Dialect, Params, Row, Statement, Steps
+from rota.stores.base.dialect import Dialect, Params, Queries, QueryCall, Row, Statement
 from rota.stores.base.waiter import Waiter
 from rota.stores.shared.chunks import chunked
-from rota.stores.sql.database import Database, Run, Send
+from rota.stores.sql.database import Database, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached
 from rota.stores.sql.store import SqlStore
-from rota.stores.sql.transactional import lock_steps
+from rota.stores.sql.transactional import lock_queries
 from rota.stores.sqlite.database import run_call
 from rota.stores.sqlite.queries import Cursor
 from rota.stores.transactions import achecked_dialect, any_adapter, checked_dialect
@@ -140,7 +140,7 @@ class _ChangingStore(JoinedStore):
         """
         running: dict[str, Changed] = {}
 
-        def try_change(_: Run) -> dict[str, Changed]:
+        def try_change(_: RunQuery) -> dict[str, Changed]:
             remaining_ids = [id for id in ids if id not in running]
             results = {each.id: each for each in change(remaining_ids)}
             newly_running = {id: each for id, each in results.items() if each.before is State.RUNNING}
@@ -163,14 +163,14 @@ class _ChangingStore(JoinedStore):
         database = self._joined
         dialect = self.dialect()
         if database.kind == "sqlite":
-            database.run_steps(lock_steps(), dialect)
+            database.run_queries(lock_queries(), dialect)
         else:
-            _, may_change = database.run_steps(dialect.may("rota_jobs"), dialect)  # type: ignore[attr-defined]
+            _, may_change = database.run_queries(dialect.may("rota_jobs"), dialect)  # type: ignore[attr-defined]
             if not may_change:
                 raise CannotJoin("the connection's role may not change Rota's tables: grant it update and delete on them")
         return database.is_in_transaction()
 
-    def _resize(self, writes: Sequence[Call], batches: Sequence[Sequence[tuple[str, str]]], now: Micros | None) -> None:
+    def _resize(self, writes: Sequence[QueryCall], batches: Sequence[Sequence[tuple[str, str]]], now: Micros | None) -> None:
         """Let a worker recheck the held jobs. A recheck here would lock their partitions, for which every claim may wait."""
         self._resize_without_recheck(writes, batches)
 
@@ -200,18 +200,18 @@ class _JoinedDatabase:
         if self.kind == "sqlite":
             # `run_call` needs only a cursor's `run` method, which this class has.
             return run_call(cast(Cursor, self), query, params)
-        steps: Steps[list[Row]] = self._dialect.wrap(_one(query, {**params, "durable": True}))  # type: ignore[attr-defined]
-        return self.run_steps(steps, self._dialect)
+        queries: Queries[list[Row]] = self._dialect.wrap(_one(query, {**params, "durable": True}))  # type: ignore[attr-defined]
+        return self.run_queries(queries, self._dialect)
 
     def run(self, query: str, params: Params | None = None, part: slice | None = None) -> list[Row]:
         """Run a query's statements, or a part of them, like SQLite's `Cursor`. Unlike `read`, add no other statements."""
         dialect = self._dialect if part is None else cast(Dialect, _Part(self._dialect, part))
-        return self.run_steps(_one(query, params or {}), dialect)
+        return self.run_queries(_one(query, params or {}), dialect)
 
-    def send(self, calls: Sequence[Call], durable: bool = True) -> list[list[Row]]:
+    def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
         return self.transaction(lambda run: [run(*call) for call in calls])
 
-    def transaction(self, func: Callable[[Run], T], *, index_scans: bool = False) -> T:
+    def transaction(self, func: Callable[[RunQuery], T], *, index_scans: bool = False) -> T:
         self._check_may_block()
         with self._lock:
             # `mark` sets a savepoint, `back_to_mark` rolls back to it, and `unmark` releases it.
@@ -225,11 +225,11 @@ class _JoinedDatabase:
             self.run("unmark")
             return result
 
-    def rescue(self, func: Callable[[Run], list[Lost]]) -> list[Lost]:
+    def rescue(self, func: Callable[[RunQuery], list[Lost]]) -> list[Lost]:
         return self.transaction(func)
 
     def fast_transaction(self, func: Callable[[Send, Send], T]) -> T:
-        def send(calls: Sequence[Call]) -> list[list[Row]]:
+        def send(calls: Sequence[QueryCall]) -> list[list[Row]]:
             return [self.read(*call) for call in calls]
 
         # The second argument of `func` normally sends queries and commits. Here the caller commits, so it only sends.
@@ -262,13 +262,13 @@ class _JoinedDatabase:
 
         return self._on_loop(partial(greenlet_spawn, call))
 
-    def run_steps(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run_queries(self, queries: Queries[T], dialect: Dialect) -> T:
         self._check_may_block()
         adapter = any_adapter(self._connection())
         with self._lock:
             if not _is_async(adapter):
-                return cast(T, self.on_connection(partial(adapter.run, steps, dialect)))
-            return cast(T, self._on_loop(partial(adapter.arun, steps, dialect)))
+                return cast(T, self.on_connection(partial(adapter.run, queries, dialect)))
+            return cast(T, self._on_loop(partial(adapter.arun, queries, dialect)))
 
     def _on_loop(self, call: Callable[[], Coroutine[Any, Any, T]]) -> T:
         assert self._loop is not None
@@ -318,7 +318,7 @@ def _is_async(adapter: object) -> bool:
     return not hasattr(adapter, "check")
 
 
-def _one(query: str, params: Params) -> Steps[list[Row]]:
+def _one(query: str, params: Params) -> Queries[list[Row]]:
     return (yield query, params)
 
 

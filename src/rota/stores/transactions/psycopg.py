@@ -14,8 +14,8 @@ from psycopg.rows import tuple_row
 from rota._introspection.class_swap import original, require_observed
 from rota._introspection.private_parts import require
 from rota._utils.threads import current_thread_or_task
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_steps, execute_steps, if_needed, in_utf8
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement
+from rota.stores.transactions.adapter import Activity, Refuse, Watch, aexecute_queries, execute_queries, if_needed, in_utf8
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.closing import AsyncClosing, Closing, follow
 from rota.stores.transactions.disconnect import disconnect
@@ -45,10 +45,10 @@ class PsycopgConnection:
         if check := if_needed(dialect.check(self.native)):
             self.run(check, dialect)
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             with self.native.transaction() if _is_autocommit(self.native) else nullcontext():
-                return self._execute(steps, dialect)
+                return self._execute(queries, dialect)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 
@@ -63,7 +63,7 @@ class PsycopgConnection:
             self.native.execute("")
         return _Watch(self.follow(in_test=False), self.native)
 
-    def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             with psycopg.RawCursor(self.native, row_factory=tuple_row) as cursor:  # override the caller's row factory
 
@@ -74,7 +74,7 @@ class PsycopgConnection:
                         cursor.execute(text.encode(self.native.info.encoding), values)
                     return [] if cursor.description is None else list(cursor.fetchall())
 
-                return execute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
+                return execute_queries(in_utf8(queries, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 
@@ -96,10 +96,10 @@ class AsyncPsycopgConnection:
         if check := if_needed(dialect.check(self.native)):
             await self.arun(check, dialect)
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             async with self.native.transaction() if _is_autocommit(self.native) else nullcontext():
-                return await self._execute(steps, dialect)
+                return await self._execute(queries, dialect)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 
@@ -113,7 +113,7 @@ class AsyncPsycopgConnection:
             await self.native.execute("")
         return _Watch(await self.afollow(in_test=False), self.native)
 
-    async def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    async def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             async with psycopg.AsyncRawCursor(self.native, row_factory=tuple_row) as cursor:
 
@@ -123,7 +123,7 @@ class AsyncPsycopgConnection:
                         await cursor.execute(text.encode(self.native.info.encoding), values)
                     return [] if cursor.description is None else list(await cursor.fetchall())
 
-                return await aexecute_steps(in_utf8(steps, dialect, self.native), dialect, execute)
+                return await aexecute_queries(in_utf8(queries, dialect, self.native), dialect, execute)
         except psycopg.Error as error:
             raise dialect.meaning(error) from error
 

@@ -18,8 +18,8 @@ from rota._introspection.class_swap import observe, original, require_observed
 from rota._introspection.private_parts import require
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps, postgres_error_details, postgres_state
-from rota.stores.transactions.adapter import Activity, Refuse, RowChanges, Watch, cache_key, execute_steps, if_needed, in_utf8
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement, postgres_error_details, postgres_state
+from rota.stores.transactions.adapter import Activity, Refuse, RowChanges, Watch, cache_key, execute_queries, if_needed, in_utf8
 from rota.stores.transactions.cancel import guard_cancel
 from rota.stores.transactions.disconnect import disconnect, is_from, return_to_pool, uses_libpq
 from rota.stores.transactions.inspection import Aborted
@@ -88,10 +88,10 @@ class SqlalchemyConnection:
             run = self.run if self.system == "postgresql" else self._execute
             run(check, dialect)
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             with _in_transaction(self.native):
-                return self._execute(steps, dialect)
+                return self._execute(queries, dialect)
         except DBAPIError as error:
             raise dialect.meaning(error) from error
 
@@ -121,14 +121,14 @@ class SqlalchemyConnection:
             require_observed(connection.get_transaction(), "SQLAlchemy")
         return _Watch(transaction, connection)
 
-    def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
             sql, values = statement.escaped()
             result = self.native.execute(_text(sql), values, execution_options=_NO_STREAMING)
             return [tuple(row) for row in result] if result.returns_rows else []
 
         try:
-            return execute_steps(in_utf8(steps, dialect, self.native.connection.driver_connection), dialect, execute)
+            return execute_queries(in_utf8(queries, dialect, self.native.connection.driver_connection), dialect, execute)
         except DBAPIError as error:
             raise dialect.meaning(error) from error
 
@@ -153,8 +153,8 @@ class SqlalchemySession:
     def check(self, dialect: Dialect) -> None:
         SqlalchemyConnection(self.native.connection()).check(dialect)
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
-        return SqlalchemyConnection(self.native.connection()).run(steps, dialect)
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
+        return SqlalchemyConnection(self.native.connection()).run(queries, dialect)
 
     def follow(self, *, in_test: bool) -> Uncommitted | None:
         return SqlalchemyConnection(self.native.connection()).follow(in_test=in_test)
@@ -188,8 +188,8 @@ class AsyncSqlalchemyConnection:
     async def acheck(self, dialect: Dialect) -> None:
         await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).check(dialect))
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
-        return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).run(steps, dialect))
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T:
+        return await self.native.run_sync(lambda connection: SqlalchemyConnection(connection).run(queries, dialect))
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         observe(self.native, _AsyncClosing)
@@ -215,8 +215,8 @@ class AsyncSqlalchemySession:
     async def acheck(self, dialect: Dialect) -> None:
         await self.native.run_sync(lambda session: SqlalchemySession(session).check(dialect))
 
-    async def arun(self, steps: Steps[T], dialect: Dialect) -> T:
-        return await self.native.run_sync(lambda session: SqlalchemySession(session).run(steps, dialect))
+    async def arun(self, queries: Queries[T], dialect: Dialect) -> T:
+        return await self.native.run_sync(lambda session: SqlalchemySession(session).run(queries, dialect))
 
     async def afollow(self, *, in_test: bool) -> Uncommitted | None:
         observe(self.native, _AsyncClosing)

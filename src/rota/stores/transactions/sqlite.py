@@ -11,8 +11,8 @@ from typing import Any, Protocol, TypeVar
 from weakref import finalize
 
 from rota._introspection.private_parts import require
-from rota.stores.base.dialect import Dialect, Row, Statement, Steps
-from rota.stores.transactions.adapter import Activity, Watch, execute_steps
+from rota.stores.base.dialect import Dialect, Queries, Row, Statement
+from rota.stores.transactions.adapter import Activity, Watch, execute_queries
 from rota.stores.transactions.uncommitted import Uncommitted, close_cause
 
 T = TypeVar("T")
@@ -34,10 +34,10 @@ class SqliteConnection:
     def check(self, dialect: Dialect) -> None:
         self._execute(dialect.check(None), dialect)  # the check takes microseconds, and cannot be cached
 
-    def run(self, steps: Steps[T], dialect: Dialect) -> T:
+    def run(self, queries: Queries[T], dialect: Dialect) -> T:
         try:
             with _in_transaction(self.native):
-                return self._execute(steps, dialect)
+                return self._execute(queries, dialect)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
@@ -61,7 +61,7 @@ class SqliteConnection:
         # The transaction of an `@app.transaction` must always be followed, so pass `in_test=True` even outside tests.
         return _Watch(self.follow(in_test=True))
 
-    def _execute(self, steps: Steps[T], dialect: Dialect) -> T:
+    def _execute(self, queries: Queries[T], dialect: Dialect) -> T:
         def execute(statement: Statement) -> list[Row]:
             cursor = self.native.cursor()
             cursor.row_factory = None  # override the caller's row factory
@@ -72,7 +72,7 @@ class SqliteConnection:
                 cursor.close()
 
         try:
-            return execute_steps(steps, dialect, execute)
+            return execute_queries(queries, dialect, execute)
         except sqlite3.Error as error:
             raise dialect.meaning(error) from error
 
@@ -154,7 +154,7 @@ _traces: dict[int, _Trace] = {}
 def _in_transaction(connection: sqlite3.Connection) -> Iterator[None]:
     """Join the caller's transaction or, if there is none, begin one according to the connection's settings.
 
-    sqlite3 itself begins a transaction only before a write, and Rota's steps may read first.
+    sqlite3 itself begins a transaction only before a write, and Rota's queries may read first.
     """
     begin, must_commit = begin_statement(connection, autocommit_mode(connection))
     if begin is None:

@@ -23,7 +23,7 @@ from weakref import WeakKeyDictionary, ref
 
 from rota._utils.modules import imported_module
 from rota.errors import ConfigError
-from rota.stores.base.dialect import Dialect, Steps
+from rota.stores.base.dialect import Dialect, Queries
 
 log = logging.getLogger("rota")
 
@@ -187,7 +187,7 @@ class Uncommitted:
             report(write for write in self.calls if write.is_accident(cause))
         self.end(discarded=True)
 
-    def visible_steps(self) -> Steps[set[Stored]]:
+    def visible_queries(self) -> Queries[set[Stored]]:
         """Yield queries, and return the remembered jobs, messages and signals that the connection can see.
 
         Messages and signals are looked up by job and name, so the result includes earlier ones with the same name.

@@ -17,7 +17,7 @@ from functools import partial
 from queue import SimpleQueue
 from typing import Any
 
-from rota._utils.loops import Call
+from rota._utils.loops import ScheduledCoroutine
 from rota.codec import kind_and_message
 from rota.errors import ResourceError
 from rota.tasks.resources.resource import Resource
@@ -56,7 +56,7 @@ class ResourceHolder:
         self._unwinding = False
         self._calls: SimpleQueue[tuple[Callable[[], object], Future[Any]] | None] = SimpleQueue()
         self._thread: threading.Thread | None = None
-        self._call = Call(loop, self._hold())
+        self._call = ScheduledCoroutine(loop, self._hold())
         self.closed = self._call.done
         self.on_demand = any(resource.queues is not None for resource in resources)
         if self.on_demand and resources[0].is_sync:

@@ -22,7 +22,7 @@ _UUID = re.compile(r"[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12
 
 _TYPES = {
     **dict.fromkeys(("completions", "held", "jobs", "reports", "positions"), "jsonb"),
-    **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits", "places"), "jsonb"),
+    **dict.fromkeys(("cooldowns", "partitions", "permit_ids", "permits", "positions"), "jsonb"),
     **dict.fromkeys(("adopted", "asleep", "durable", "among_live", "among_finished", "key_waiting", "skip_paused"), "boolean"),
     **dict.fromkeys(("takes_requests", "quiet", "keeps_escaped", "shielded", "has_steps"), "boolean"),
     "worker_request": "text",
@@ -85,7 +85,7 @@ class Query:
         return f"= any({number})" if found[0].startswith("in ") else number
 
 
-class Queries:
+class QueryCatalog:
     """The named queries for one schema, whose name may be any string."""
 
     def __init__(self, schema: str, notify: bool = True) -> None:

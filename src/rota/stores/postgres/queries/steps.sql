@@ -8,5 +8,5 @@ select 1 where pg_current_xact_id_if_assigned() is not null
 -- When the server was started.
 select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint
 
--- fragment: listed_places
-select place ->> 0, (place ->> 1)::integer from jsonb_array_elements(:places) as place
+-- fragment: listed_positions
+select position ->> 0, (position ->> 1)::integer from jsonb_array_elements(:positions) as position

@@ -20,7 +20,7 @@ from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.messages import message_refused
 from rota.rules.steps.names import INBOX, STREAM, split_name
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
-from rota.stores.redis.dependencies.links import decode_appended, encode_known, link_places, read_counters, read_links
+from rota.stores.redis.dependencies.links import decode_appended, encode_known, link_positions, read_counters, read_links
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
 
@@ -101,14 +101,14 @@ class RedisMessages(RedisFeature):
         client = self._ready()
         [counters] = read_counters(client, [job])
         inboxes = sorted(name for name in counters if split_name(name)[1] == INBOX)
-        places = link_places(counters, inboxes, None)
-        return list(islice(read_links(client, job, places, min(limit, MAX_PER_SCRIPT)), limit))
+        positions = link_positions(counters, inboxes, None)
+        return list(islice(read_links(client, job, positions, min(limit, MAX_PER_SCRIPT)), limit))
 
     def last_items(self, job: str) -> list[Link]:
         client = self._ready()
         [counters] = read_counters(client, [job])
-        places = [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM]
-        return list(read_links(client, job, places))
+        positions = [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM]
+        return list(read_links(client, job, positions))
 
 
 def _listener_ids(client: Client, most: int) -> list[str]:

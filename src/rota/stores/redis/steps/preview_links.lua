@@ -1,11 +1,11 @@
 -- flags: read-only
--- Preview some of a job's links: [now, id, places, bytes], where a place is [name, n]. For each link that exists, returns its
--- index in `places`, counted from 0, followed by the link's fields. Results are cut to about `bytes` bytes.
+-- Preview some of a job's links: [now, id, positions, bytes], where a position is [name, n]. For each link that exists, returns its
+-- index in `positions`, counted from 0, followed by the link's fields. Results are cut to about `bytes` bytes.
 
-local id, places, bytes = unpack(input, 2, 4)
+local id, positions, bytes = unpack(input, 2, 4)
 local reply = {}
-for at, place in ipairs(places) do
-  local name, n = place[1], place[2]
+for at, position in ipairs(positions) do
+  local name, n = position[1], position[2]
   local link = Links.find(id, name, n)
   if link then
     local result = link[LINK_RESULT]

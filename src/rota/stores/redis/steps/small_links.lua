@@ -1,15 +1,15 @@
 -- flags: read-only
--- Read those of a job's links whose results have at most `max_bytes`: [now, id, places, max_bytes], where a place is [name, n].
--- Returns how many places were examined, and for each link its index in `places`, counted from 0, followed by its fields.
+-- Read those of a job's links whose results have at most `max_bytes`: [now, id, positions, max_bytes], where a position is [name, n].
+-- Returns how many positions were examined, and for each link its index in `positions`, counted from 0, followed by its fields.
 
-local id, places, max_bytes = unpack(input, 2, 4)
+local id, positions, max_bytes = unpack(input, 2, 4)
 
 -- A result is read whole before its size is known, so a call ends after this much, and lets other clients have their turn.
 local MAX_READ_BYTES = 4000000
 
 local reply, examined, bytes = {}, 0, 0
-while examined < #places and bytes < MAX_READ_BYTES do
-  local name, n = unpack(places[examined + 1])
+while examined < #positions and bytes < MAX_READ_BYTES do
+  local name, n = unpack(positions[examined + 1])
   local link = Links.find(id, name, n)
   if link then
     local result, is_missing = link[LINK_RESULT], false

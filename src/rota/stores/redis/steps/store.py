@@ -22,19 +22,19 @@ from rota.stores.redis.records import compact_id, encode_job
 from rota.stores.shared.chunks import chunked
 
 _state_change = msgpack.Decoder(tuple[State | None, State | None] | None).decode
-_small_links = msgpack.Decoder(tuple[tuple[int], list[workflows.PlacedLink]]).decode
+_small_links = msgpack.Decoder(tuple[tuple[int], list[workflows.FoundLink]]).decode
 
 
 class RedisSteps(RedisFeature):
     def steps(self, job: str) -> list[Link]:
         return workflows.steps(self._ready(), job)
 
-    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+    def small_links(self, job: str, positions: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
         links: list[Link] = []
-        while places:
-            [examined], found = _small_links(self._ready().run("small_links", compact_id(job), places, max_bytes))
-            links += workflows.placed_links(job, places, found)
-            places = places[examined:]
+        while positions:
+            [examined], found = _small_links(self._ready().run("small_links", compact_id(job), positions, max_bytes))
+            links += workflows.found_links(job, positions, found)
+            positions = positions[examined:]
         return links
 
     def save_step(

@@ -24,7 +24,7 @@ _MAX_REPLY_BYTES = 8 * 1024 * 1024
 
 _lock_text = msgpack.Decoder(str | None).decode
 _dumped = msgpack.Decoder(
-    tuple[str | None, list[tuple[JobReply, list[records.Attempt], str | None, list[logs.StoredLog]]]]
+    tuple[str | None, list[tuple[JobReply, list[records.AttemptFields], str | None, list[logs.StoredLog]]]]
 ).decode
 _loaded = msgpack.Decoder(int | str | None).decode
 
@@ -78,7 +78,7 @@ def current_lock(client: Client) -> TransferLock | None:
 
 
 def _exported(
-    client: Client, reply: JobReply, attempts: Sequence[records.Attempt], causes: str | None, stored: list[logs.StoredLog]
+    client: Client, reply: JobReply, attempts: Sequence[records.AttemptFields], causes: str | None, stored: list[logs.StoredLog]
 ) -> ExportedJob:
     """Build an exported job from its entry in the reply of `dump.lua`. `stored` has the job's logs."""
     job = records.row(reply)

@@ -13,7 +13,7 @@ from msgspec.structs import replace
 from rota._utils.clock import SECOND, Micros
 from rota.model import NEVER, Inserted, NewJob
 from rota.model.batches import Group, group_in
-from rota.stores.base.dialect import Call, Command, Params, Steps
+from rota.stores.base.dialect import Command, Params, Queries, QueryCall
 from rota.stores.shared.chunks import has_options, is_linked
 from rota.stores.sql import rows
 
@@ -28,7 +28,7 @@ _StartOrder = tuple[bool, Micros, Micros]
 """An item's sort key: `(is_linked, run_at, delay)`. The item that sorts first is the likeliest to be able to run."""
 
 
-def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call | None:
+def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> QueryCall | None:
     """Return the one query that inserts an item, or `None` if the job is not an item or has other options.
 
     `callers` is true if the query runs in the caller's own transaction, which may commit at any time.
@@ -45,7 +45,7 @@ def insert_item_call(job: NewJob, now: Micros | None, *, callers: bool) -> Call 
     }
 
 
-def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[Call]:
+def start_calls(contexts: Iterable[str | None], now: Micros | None, leader: str | None = None) -> list[QueryCall]:
     """Return the queries that start the full batches of the jobs with these contexts.
 
     Each query queues one item to lead its batch, and returns that item's id. The item is `leader`, or by default the oldest.
@@ -68,7 +68,7 @@ class NewItems:
             start_order = (is_linked(job), job.run_at or 0, job.delay)
             self._groups.setdefault(group, []).append((start_order, job.id))
 
-    def start_steps(self, results: Sequence[Inserted]) -> Steps[None]:
+    def start_queries(self, results: Sequence[Inserted]) -> Queries[None]:
         """Start each full batch. Its leader is the added item that is likeliest to be able to run.
 
         Call this after the items' links have been stored.

@@ -8,7 +8,7 @@ from rota._utils.clock import Micros, machine_now
 from rota.model import NEVER, Claimed
 from rota.model.batches import Group, ItemClaim
 from rota.rules.queues.pauses import ALL_QUEUES, pause_name
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.sql import rows
 from rota.stores.sql.batches.items import group_params
 from rota.stores.sql.feature import SqlFeature
@@ -30,7 +30,7 @@ class SqlBatches(SqlFeature):
             "max_bytes": request.max_bytes,
             "skip_paused": False,  # `names` covers that
         }
-        calls: list[Call] = [
+        calls: list[QueryCall] = [
             ("claim_items", params),
             ("stop_leading", {"worker": request.worker, "ids": list(request.own)}),
             ("start_full_batch", {**group_params(request.group, now), "job_id": None}),

@@ -31,10 +31,10 @@ from rota.model.workflows import AFTER, Restart
 from rota.rules.dependencies import AT_MOST_ONCE, CAUGHT, LEADS_TO_ONCE, MISSING, unknown_parent
 from rota.rules.messages import ID_PREFIX
 from rota.rules.steps.names import GATHER, REJECTED, SIGNAL, STREAM, stored_name, wait_mark
-from rota.stores.base.dialect import Command, Row, Steps, postgres_state
+from rota.stores.base.dialect import Command, Queries, Row, postgres_state
 from rota.stores.shared.chunks import MAX_JOBS, is_linked
 from rota.stores.sql.batches.items import NewItems
-from rota.stores.sql.database import Run, execute, run_steps
+from rota.stores.sql.database import RunQuery, execute, run_queries
 from rota.stores.sql.rows import as_dict, as_json
 
 T = TypeVar("T")
@@ -95,18 +95,18 @@ class Linker:
             else:
                 yield job
 
-    def link(self, run: Run, results: list[Inserted]) -> list[Inserted]:
-        """Run `steps` on the store's own connection, and return `results`."""
-        run_steps(run, self.steps(results, callers=False))
+    def link(self, run: RunQuery, results: list[Inserted]) -> list[Inserted]:
+        """Run `queries` on the store's own connection, and return `results`."""
+        run_queries(run, self.queries(results, callers=False))
         return results
 
-    def steps(self, results: Sequence[Inserted], *, callers: bool) -> Steps[None]:
+    def queries(self, results: Sequence[Inserted], *, callers: bool) -> Queries[None]:
         """Link the jobs that were added. `results` are in the order of the call. If this raises, roll the insert back."""
         if self._linked:
-            yield from self._link_steps(results, callers)
-        yield from self._items.start_steps(results)
+            yield from self._link_queries(results, callers)
+        yield from self._items.start_queries(results)
 
-    def _link_steps(self, results: Sequence[Inserted], callers: bool) -> Steps[None]:
+    def _link_queries(self, results: Sequence[Inserted], callers: bool) -> Queries[None]:
         # The position in the call of each job, except the jobs that were skipped because another job has their key.
         order: dict[str, int] = {}
         for result in results:
@@ -135,7 +135,7 @@ class Linker:
             yield from _begin_waiting(batch)
 
 
-def link_children(job: str, name: str, children: Sequence[str], numbers: Iterable[int] | None = None) -> Steps[None]:
+def link_children(job: str, name: str, children: Sequence[str], numbers: Iterable[int] | None = None) -> Queries[None]:
     """Link a running job to the jobs that its step has just inserted. By default they are numbered from 1."""
     numbered = enumerate(children, 1) if numbers is None else zip(numbers, children, strict=True)
     links = [NewLink(job, name, n, child, output=True) for n, child in numbered]
@@ -144,7 +144,7 @@ def link_children(job: str, name: str, children: Sequence[str], numbers: Iterabl
 
 
 def retry_finished(
-    run: Run, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False, restart: Restart | None = None
+    run: RunQuery, finished: Mapping[str, State], now: Micros | None, *, fresh: bool = False, restart: Restart | None = None
 ) -> list[str]:
     """Requeue locked, finished jobs, together with their children that left no result, and make the jobs wait again.
 
@@ -190,14 +190,14 @@ def retry_finished(
     halted: set[str] = set()
     if reopened:
         halted = {id for (id,) in run("in_sequences", {"ids": retried})}
-    predecessor_links = run_steps(run, _join_sequences(sequences))
+    predecessor_links = run_queries(run, _join_sequences(sequences))
 
     # Store the links, and make the jobs wait for them.
     if reopened:
         reopened = _without_parents_behind(run, _following_newest(run, reopened), halted)
         execute(run, "restore_outcomes", {"ids": retried})
     all_links = reopened + predecessor_links
-    run_steps(run, _put_links(all_links, own=(), callers=False))
+    run_queries(run, _put_links(all_links, own=(), callers=False))
     if reopened:
         execute(
             run,
@@ -213,7 +213,7 @@ def retry_finished(
 
 
 @contextmanager
-def releasing_ids(run: Run, ids: list[str]) -> Iterator[None]:
+def releasing_ids(run: RunQuery, ids: list[str]) -> Iterator[None]:
     """Release the id of each message that the `with` block deletes, so that a sender can post a message with that id again.
 
     The parameter `ids` has the ids of the jobs whose messages may be deleted.
@@ -241,7 +241,7 @@ def _message_arrivals(rows: Iterable[Row]) -> set[tuple[str, Micros]]:
     return {(job, arrival) for job, _, arrival, value in rows if value is None}
 
 
-def delete_steps(run: Run, ids: list[str]) -> None:
+def delete_steps(run: RunQuery, ids: list[str]) -> None:
     """Delete the steps, signals, stream items and versions of these jobs."""
     if ids:
         execute(run, "delete_steps", {"ids": ids} | TAGS)
@@ -249,7 +249,7 @@ def delete_steps(run: Run, ids: list[str]) -> None:
         execute(run, "forget_versions", {"ids": ids})
 
 
-def forget(run: Run, ids: list[str], restart: Restart) -> None:
+def forget(run: RunQuery, ids: list[str], restart: Restart) -> None:
     """Delete what `restart` names from each of these jobs: steps, signals, and the values of stream items.
 
     The signals in `restart.signals` are kept: they are stored again under their new names.
@@ -268,7 +268,7 @@ def forget(run: Run, ids: list[str], restart: Restart) -> None:
     execute(run, "forget_versions", {"ids": ids})
 
 
-def reopen_followers(run: Run, retried: list[str]) -> list[str]:
+def reopen_followers(run: RunQuery, retried: list[str]) -> list[str]:
     """Make the followers of these retried jobs wait for them again. Return those followers, locked.
 
     A link is reopened only if its follower is unfinished, is not running, and still needs the link. That is so in these cases:
@@ -299,13 +299,13 @@ def reopen_followers(run: Run, retried: list[str]) -> list[str]:
         if follower_is_awaited and is_behind(link.target):  # the retried job and its follower might wait for each other
             continue
         links.append(link)
-    run_steps(run, _put_links(links, own=retried_ids, callers=False))
+    run_queries(run, _put_links(links, own=retried_ids, callers=False))
     followers = list({link.job for link in links})
     execute(run, "count_waits", {"ids": followers})
     return followers
 
 
-def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
+def _repeatable_children(run: RunQuery, reopened: Sequence[NewLink]) -> list[str]:
     """Return the children that these links lead to, except those of a gather in which a job runs at most once."""
     gathers = {(link.job, link.name) for link in reopened if link.name != AFTER}
     repeatable = set()
@@ -317,7 +317,7 @@ def _repeatable_children(run: Run, reopened: Sequence[NewLink]) -> list[str]:
     return [link.target for link in reopened if (link.job, link.name) in repeatable]
 
 
-def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
+def _lock_repeated(run: RunQuery, children: list[str]) -> dict[str, State]:
     """Lock these children, and return the states of those that a retry repeats."""
     if not children:
         return {}
@@ -325,7 +325,7 @@ def _lock_repeated(run: Run, children: list[str]) -> dict[str, State]:
     return {id: states[id] for (id,) in run("repeated_children", {"ids": list(states)})}
 
 
-def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
+def _following_newest(run: RunQuery, links: list[NewLink]) -> list[NewLink]:
     """Return the links, with each strict link to a failed or cancelled debounced job redirected.
 
     Such a parent would cancel the retried job again. The link leads to the newest job with the parent's key instead.
@@ -344,7 +344,7 @@ def _following_newest(run: Run, links: list[NewLink]) -> list[NewLink]:
     return redirected
 
 
-def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:
+def _without_parents_behind(run: RunQuery, links: list[NewLink], halted: Collection[str]) -> list[NewLink]:
     """Close each reopened link from a halted job to a parent that may be waiting for that job. Return the other links.
 
     Otherwise the job and its parent could wait for each other.
@@ -356,7 +356,7 @@ def _without_parents_behind(run: Run, links: list[NewLink], halted: Collection[s
     return [link for link in links if link not in closed]
 
 
-def _is_behind_in_sequence(run: Run, job: str) -> bool:
+def _is_behind_in_sequence(run: RunQuery, job: str) -> bool:
     """Return whether a job has a predecessor, or waits directly or indirectly for a job that has one.
 
     Only such a job can be waiting for its own follower. For example, a retry puts a job at the end of its sequence, which may
@@ -386,7 +386,7 @@ def batches(items: list[T]) -> Iterator[list[T]]:
     return (items[at : at + MAX_JOBS] for at in range(0, len(items), MAX_JOBS))
 
 
-def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Steps[None]:
+def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, count: bool = True) -> Queries[None]:
     """Store links, and mark each target as awaited if that is possible without delaying another transaction.
 
     `own` has jobs that this transaction has inserted or requeued, which can always be marked. Any other target stays unmarked
@@ -412,12 +412,12 @@ def _put_links(links: list[NewLink], own: Collection[str], *, callers: bool, cou
         yield Command("put_links", {"entries": links_json(batch, awaited), "count": count})
 
 
-def _begin_waiting(ids: list[str]) -> Steps[None]:
+def _begin_waiting(ids: list[str]) -> Queries[None]:
     yield Command("count_waits", {"ids": ids})
     yield Command("begin_waiting", {"ids": ids})
 
 
-def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
+def _join_sequences(sequences: Mapping[str, str]) -> Queries[list[NewLink]]:
     """Put jobs at the ends of their sequences, in this order, and return the links to their predecessors."""
     if not sequences:
         return []
@@ -446,13 +446,13 @@ def _join_sequences(sequences: Mapping[str, str]) -> Steps[list[NewLink]]:
         last |= {name: (id, ticket) for name, id, ticket in by_ticket}
     links: list[NewLink] = []
     for batch in batches(list(sequences)):
-        places: dict[str, tuple[str, int]] = {}
+        tickets_by_id: dict[str, tuple[str, int]] = {}
         for id in batch:
             name = sequences[id]
             predecessor, ticket = last.get(name, (None, 0))
             last[name] = (id, ticket + 1)
-            places[id] = (name, ticket + 1)
+            tickets_by_id[id] = (name, ticket + 1)
             if predecessor is not None:
                 links.append(NewLink(id, AFTER, 0, predecessor))
-        yield Command("set_tickets", {"ids": batch, "entries": as_json(places)})
+        yield Command("set_tickets", {"ids": batch, "entries": as_json(tickets_by_id)})
     return links

@@ -1,4 +1,4 @@
--- The named queries for dependencies, steps and sequences that every database runs. Migration 0016 describes the tables.
+-- The named queries for dependencies, steps and sequences that every database runs. `schema.sql` describes the tables.
 --
 -- A link is a row of `rota_links`. Most links tie a job to a target that it waits for: a parent, a predecessor or a child.
 -- The column `parent` has the target's id, so in this file "parent" stands for all three. A job that waits is scheduled for

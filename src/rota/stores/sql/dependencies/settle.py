@@ -25,11 +25,11 @@ from rota.model import State
 from rota.model.workflows import AFTER
 from rota.rules.dependencies import ABANDONED, DELETED, cancel_reason
 from rota.rules.messages import envelope_name
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.sql.batches.items import start_calls
-from rota.stores.sql.database import Database, Run, Send, execute, run_steps
+from rota.stores.sql.database import Database, RunQuery, Send, execute, run_queries
 from rota.stores.sql.dependencies.links import NewLink, links_json, new_link
-from rota.stores.sql.keys.debounce import supersede_steps
+from rota.stores.sql.keys.debounce import supersede_queries
 from rota.stores.sql.messages.envelopes import hand_over
 from rota.stores.sql.rows import as_dict, as_json
 from rota.stores.sql.transitions import cancel_waiting
@@ -109,14 +109,14 @@ def _round(send: Send, commit: Send, limit: int, now: Micros | None) -> tuple[Se
     opened = _open(run, new + cancelled_child_links + earlier_job_links + successor_links, now)
     _delete_orphans(run, {link.job for link in cancelled_child_links})
     done = Settlement(counted.links + opened, counted.queued)
-    notify: list[Call] = [("notify", {})] if counted.links or cancelled_child_links else []
+    notify: list[QueryCall] = [("notify", {})] if counted.links or cancelled_child_links else []
     *_, still_pending = commit([*notify, ("links_pending", {})])
     more = bool(still_pending)
     has_envelopes = more and any(each.link.name.endswith(_ENVELOPE) for each in pending)
     return done, more, has_envelopes
 
 
-def _redirect_superseded(run: Run, ended: list[_Pending]) -> tuple[list[_Pending], list[NewLink]]:
+def _redirect_superseded(run: RunQuery, ended: list[_Pending]) -> tuple[list[_Pending], list[NewLink]]:
     """Split ended links into those to count, and those that must lead to the successor of a superseded parent."""
     cancelled = {each.link.target for each in ended if each.link.name == AFTER and each.outcome is State.CANCELLED}
     if not cancelled:
@@ -183,7 +183,7 @@ def _lock_waiting(send: Send, jobs: set[str], ended: Sequence[_Pending]) -> tupl
     """
     # On Postgres, a running job can be shielded from Rota's own writes, which could conflict with its task's open transaction.
     # The parameter "shielded" means "lock shielded jobs too". Here a shielded job is not locked, and so counts as busy.
-    calls: list[Call] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
+    calls: list[QueryCall] = [("lock_linked", {"ids": list(jobs), "shielded": False})]
     if in_sequence := [each.link.job for each in ended if each.link.n == 0]:
         calls.append(("predecessors", {"ids": in_sequence}))
     unfinished, *predecessors = send(calls)
@@ -203,18 +203,18 @@ def _cancel_causes(counted: Sequence[_Pending], locked: set[str]) -> dict[str, t
     return causes
 
 
-def _cancel_calls(causes: Mapping[str, tuple[str, str]], now: Micros | None) -> list[Call]:
+def _cancel_calls(causes: Mapping[str, tuple[str, str]], now: Micros | None) -> list[QueryCall]:
     by_cause: dict[tuple[str, str], list[str]] = {}
     for id, cause in causes.items():
         by_cause.setdefault(cause, []).append(id)
-    calls: list[Call] = []
+    calls: list[QueryCall] = []
     for (parent, reason), ids in by_cause.items():
         calls.append(("finalize", {"ids": ids, "state": "cancelled", "reason": reason, "now": now}))
         calls.append(("set_cancelled_by", {"ids": ids, "cause": parent}))
     return calls
 
 
-def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
+def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[QueryCall]:
     """Return the queries that wake the jobs of these links.
 
     A signal always wakes its job, and so does a child that did not succeed. A child that succeeded wakes its job only if all
@@ -229,7 +229,7 @@ def _wake_calls(counted: Sequence[_Pending], now: Micros | None) -> list[Call]:
     return [("wake", {"ids": list(ids), "name": gather, "now": now}) for gather, ids in by_gather.items()]
 
 
-def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
+def _cancel_children(run: RunQuery, links: Sequence[NewLink], now: Micros | None) -> list[NewLink]:
     """Cancel the children that these abandoned links lead to.
 
     Returns the links that were dealt with. A link is left out if another transaction has locked its child.
@@ -244,7 +244,7 @@ def _cancel_children(run: Run, links: Sequence[NewLink], now: Micros | None) -> 
     return [link for link in links if link.target not in busy]
 
 
-def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
+def _open(run: RunQuery, links: Sequence[NewLink], now: Micros | None) -> int:
     """Store these links, and mark their unfinished targets as awaited. A link to a finished target gets its outcome.
 
     Returns the number of links that made progress, which excludes a link whose target could not be locked. If the predecessor
@@ -259,19 +259,19 @@ def _open(run: Run, links: Sequence[NewLink], now: Micros | None) -> int:
         awaited.update(id for (id,) in run("lock_halted", {"ids": unmarked_predecessors}))
     execute(run, "put_links", {"entries": links_json(links, awaited), "count": False})
     if locked_predecessors := [link.target for link in links if link.n == 0 and link.target in awaited]:
-        run_steps(run, supersede_steps(locked_predecessors, now))
+        run_queries(run, supersede_queries(locked_predecessors, now))
     busy: set[str] = set()
     if targets != awaited:
         busy = {id for (id,) in run("unfinished_ids", {"ids": list(targets - awaited)})}
     return sum(link.target not in busy for link in links)
 
 
-def _delete_orphans(run: Run, jobs: set[str]) -> None:
+def _delete_orphans(run: RunQuery, jobs: set[str]) -> None:
     """Delete the links of each job in `jobs` that no longer exists. They were kept only to cancel the job's children."""
     if jobs and (gone := jobs - {id for (id,) in run("existing_ids", {"ids": list(jobs)})}):
         execute(run, "delete_links", {"ids": list(gone), "name": _ENVELOPE})
 
 
-def one_by_one(send: Send) -> Run:
+def one_by_one(send: Send) -> RunQuery:
     """Return a function that sends each query in a round trip of its own."""
     return lambda query, params: send([(query, params)])[0]

@@ -9,7 +9,7 @@ from msgspec.structs import asdict, astuple
 from rota._utils.clock import Micros
 from rota.model import SeriesRange, SeriesRow
 from rota.stores.sql import rows
-from rota.stores.sql.database import Run, execute
+from rota.stores.sql.database import RunQuery, execute
 from rota.stores.sql.feature import SqlFeature
 
 
@@ -28,7 +28,7 @@ class SqlSeries(SqlFeature):
     def swap_series(
         self, expected: str | None, version: SeriesRow, delete: Sequence[SeriesRange], put: Sequence[SeriesRow]
     ) -> bool:
-        def swap(run: Run) -> bool:
+        def swap(run: RunQuery) -> bool:
             # A compare-and-swap of the row `version`. It fails if the row's data is not `expected`, where `None` means no row.
             if not run("add_series" if expected is None else "swap_series", asdict(version) | {"expected": expected}):
                 return False
@@ -41,7 +41,7 @@ class SqlSeries(SqlFeature):
         self._database.under_transfer_lock(lock_id, lambda run: _write_series(run, delete, put))
 
 
-def _write_series(run: Run, delete: Sequence[SeriesRange], put: Sequence[SeriesRow]) -> None:
+def _write_series(run: RunQuery, delete: Sequence[SeriesRange], put: Sequence[SeriesRow]) -> None:
     if delete:
         execute(run, "delete_series", {"ranges": _as_json(delete)})
     if put:

@@ -7,13 +7,13 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.model import NewJob
 from rota.rules.keys.debounce import debounced_due
-from rota.stores.base.dialect import Command, Steps
+from rota.stores.base.dialect import Command, Queries
 from rota.stores.sql.batches.items import start_calls
 from rota.stores.sql.keys.locks import wait_for_lock
 from rota.stores.sql.rows import as_json
 
 
-def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Steps[str | None]:
+def replace_queries(job: NewJob, calls: int, now: Micros | None, *, callers: bool) -> Queries[str | None]:
     """Overwrite the waiting job that has this job's key, and return its id. Return `None` if the key is free now.
 
     `job` stands for `calls` enqueue calls, and is the last of them. `callers` is true if the queries run in the caller's own
@@ -59,7 +59,7 @@ def replace_steps(job: NewJob, calls: int, now: Micros | None, *, callers: bool)
     return str(id)
 
 
-def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) -> Steps[None]:
+def follow_predecessor_queries(job: NewJob, now: Micros | None, *, callers: bool) -> Queries[None]:
     """Make a job that was just inserted supersede the earlier job of its key, or else wait until that job has finished.
 
     In the caller's transaction (`callers`), only the link is stored, because that transaction's locks would stall the workers.
@@ -71,7 +71,7 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
         may_supersede = not (is_running or callers)
         if may_supersede:
             locked = yield "await_unlocked", {"ids": [predecessor]}
-            if locked and (yield from supersede_steps([predecessor], now)):
+            if locked and (yield from supersede_queries([predecessor], now)):
                 return
         # The predecessor stays, so the new job waits for it. This query takes the predecessor's id as `job_id`.
         yield Command("link_predecessor", {"job_id": predecessor, "successor": job.id})
@@ -87,7 +87,7 @@ def follow_predecessor_steps(job: NewJob, now: Micros | None, *, callers: bool) 
     yield Command("begin_waiting", {"ids": [job.id]})
 
 
-def supersede_steps(locked: list[str], now: Micros | None) -> Steps[bool]:
+def supersede_queries(locked: list[str], now: Micros | None) -> Queries[bool]:
     """Cancel each of the `locked` jobs whose work a later debounced job will do. Return whether any job was cancelled."""
     found = yield "debounced_successors", {"ids": locked}
     successors = {id: successor for id, successor in found if successor is not None}

@@ -6,10 +6,10 @@ the caller's commit, and record no other outcome. So a query that skips locked j
 
 from __future__ import annotations
 
-from rota.stores.base.dialect import Params, Row, Steps
+from rota.stores.base.dialect import Params, Queries, Row
 
 
-def wait_for_lock(query: str, params: Params) -> Steps[list[Row]]:
+def wait_for_lock(query: str, params: Params) -> Queries[list[Row]]:
     """Run a query that waits to lock a job, and keep no lock if it finds none."""
     yield "mark_lock", {}
     found = yield query, params

@@ -9,7 +9,7 @@ from msgspec.structs import astuple
 from rota._utils.clock import Micros
 from rota.model.lasting_keys import KeyName, LastingKey
 from rota.stores.sql import rows
-from rota.stores.sql.database import run_steps
+from rota.stores.sql.database import run_queries
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.keys import lasting
 from rota.stores.sql.keys.lasting import key_of_row
@@ -18,7 +18,7 @@ from rota.stores.sql.rows import as_json
 
 class SqlKeys(SqlFeature):
     def find_keys(self, names: Sequence[KeyName]) -> list[LastingKey]:
-        return run_steps(self._database.read, lasting.find_steps(names))
+        return run_queries(self._database.read, lasting.find_queries(names))
 
     def used_keys(self, names: Sequence[KeyName]) -> list[str]:
         return [key for (key,) in self._database.read("used_keys", {"entries": rows.as_json(names)})]

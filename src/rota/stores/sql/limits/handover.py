@@ -7,11 +7,13 @@ from collections.abc import Sequence
 from rota._utils.clock import Micros
 from rota.model import ClaimRequest, Completion, Handover
 from rota.rules.limits.handover import MAX_DUE_PARTITIONS
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.sql.rows import as_json, claim_bounds
 
 
-def handover_calls(completions: Sequence[Completion], request: ClaimRequest, terms: Handover, now: Micros | None) -> list[Call]:
+def handover_calls(
+    completions: Sequence[Completion], request: ClaimRequest, terms: Handover, now: Micros | None
+) -> list[QueryCall]:
     """Return the queries to run after the completions, in place of `release_permits_calls`.
 
     A separate query locks the partitions first. The handover's statement then takes its snapshot after the locks, and so sees
@@ -20,7 +22,7 @@ def handover_calls(completions: Sequence[Completion], request: ClaimRequest, ter
     freed = {partition for completion in completions for partition in completion.permits}
     cooldowns = [(*partition, completion.cooldown_for) for completion in completions for partition in completion.cooldowns]
     locked = freed.union((name, key) for name, key, _ in cooldowns)
-    calls: list[Call] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
+    calls: list[QueryCall] = [("lock_partitions", {"partitions": as_json(sorted(locked))})]
     if cooldowns:
         calls.append(("start_cooldown", {"cooldowns": as_json(cooldowns), "now": now}))
     # The partitions of limits that the handover does not cover are marked for a recheck, as usual.

@@ -19,7 +19,7 @@ from rota.rules.limits.admission import Usage, count_threshold, size_of
 from rota.rules.limits.partitions import Partition
 from rota.rules.limits.sizes import Size, read_override
 from rota.stores.base import Limits
-from rota.stores.base.dialect import Call, Row
+from rota.stores.base.dialect import QueryCall, Row
 from rota.stores.sql.database import Send
 from rota.stores.sql.rows import as_json
 
@@ -49,11 +49,11 @@ class AdmissionContext(Struct, frozen=True):
         return self.limits.sizes({name: read_override(size, burst) for name, size, burst in overrides})
 
     @property
-    def any_partition_due(self) -> Call:
+    def any_partition_due(self) -> QueryCall:
         return "any_partition_due", {"names": self.names, "worker": self.request.worker, "now": self.now}
 
     @property
-    def lock_due_partitions(self) -> Call:
+    def lock_due_partitions(self) -> QueryCall:
         return "due_partitions", {
             "names": self.names,
             "worker": self.request.worker,
@@ -62,7 +62,7 @@ class AdmissionContext(Struct, frozen=True):
         }
 
     @property
-    def next_available(self) -> Call:
+    def next_available(self) -> QueryCall:
         return "next_available", {"names": self.names, "now": self.now}
 
 
@@ -150,12 +150,12 @@ def lock_partitions(
     return sizes, locked
 
 
-def count_usage_call(partitions: Iterable[Partition], now: Micros | None) -> Call:
+def count_usage_call(partitions: Iterable[Partition], now: Micros | None) -> QueryCall:
     """Return the query that reads the exact usage of partitions that are already locked."""
     return usage_call(dict.fromkeys(partitions, _ALWAYS_COUNT), now)
 
 
-def usage_call(thresholds: Mapping[Partition, int], now: Micros | None) -> Call:
+def usage_call(thresholds: Mapping[Partition, int], now: Micros | None) -> QueryCall:
     """Return the query that reads usage. A partition's running jobs are counted if its permits exceed its threshold."""
     return "partition_usage", {
         "partitions": as_json([(partition.limit, partition.key, threshold) for partition, threshold in thresholds.items()]),

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from rota.model.logs import MAX_RUNS, LogRow
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.sql import rows
 from rota.stores.sql.feature import MIN_ID, SqlFeature
 
@@ -15,7 +15,7 @@ class SqlLogs(SqlFeature):
     """The job id after which the next `sweep_logs` goes on. After the last page, the sweep starts over."""
 
     def save_logs(self, worker: str, logs: Sequence[LogRow]) -> None:
-        calls: list[Call] = [
+        calls: list[QueryCall] = [
             ("discard_log", {"worker": worker, "job_id": log.job, "number": log.claim}) for log in logs if not log.data
         ]
         if saved := [log for log in logs if log.data]:

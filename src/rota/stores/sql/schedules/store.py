@@ -22,9 +22,9 @@ from rota.model import (
     ScheduleRow,
     StoredSchedule,
 )
-from rota.stores.base.dialect import Call, Command, Params, Steps
+from rota.stores.base.dialect import Command, Params, Queries, QueryCall
 from rota.stores.shared.schedules import decode_all, encode, revised
-from rota.stores.sql.database import Run, execute, run_steps
+from rota.stores.sql.database import RunQuery, execute, run_queries
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.insert import add, key_order
 from rota.stores.sql.rows import as_json
@@ -47,7 +47,7 @@ class SqlSchedules(SqlFeature):
     def enqueue_periodic(
         self, before: ScheduleRow, after: ScheduleRow, job: NewJob, now: Micros | None = None
     ) -> Inserted | None:
-        def write(run: Run) -> Inserted | None:
+        def write(run: RunQuery) -> Inserted | None:
             if not run(*_swap(before, after)):
                 return None
             return add(run, [job], now)[0]
@@ -55,7 +55,7 @@ class SqlSchedules(SqlFeature):
         return self._database.transaction(write)
 
     def change_schedule(self, key: ScheduleKey, change: ScheduleChange, now: Micros | None = None) -> bool:
-        return self._database.transaction(lambda run: run_steps(run, change_steps(key, change, now)), index_scans=True)
+        return self._database.transaction(lambda run: run_queries(run, change_queries(key, change, now)), index_scans=True)
 
     def schedule_keys(self, limit: int, after: ScheduleKey = ("", "")) -> list[ScheduleKey]:
         after_task, after_name = after
@@ -79,7 +79,7 @@ class SqlSchedules(SqlFeature):
         advanced = [(each, revised(replace(each.before, state=each.after))) for each in runs]
         entries = [(*new.key, each.before.revision, new.state.next_at, new.revision, encode(new)) for each, new in advanced]
 
-        def write(query: Run) -> dict[ScheduleKey, Inserted | None]:
+        def write(query: RunQuery) -> dict[ScheduleKey, Inserted | None]:
             # A schedule is advanced only if it still has the revision that was read. The query returns the new revisions.
             swapped = {revision for (revision,) in query("swap_stored_schedules", {"entries": as_json(entries)})}
             done = [each for each, new in advanced if new.revision in swapped]
@@ -91,7 +91,7 @@ class SqlSchedules(SqlFeature):
         return self._database.transaction(write, index_scans=True)
 
     def load_stored_schedules(self, lock_id: str, schedules: Sequence[StoredSchedule]) -> None:
-        def write(run: Run) -> None:
+        def write(run: RunQuery) -> None:
             for columns in map(_columns, schedules):
                 if not run("add_stored_schedule", columns):
                     execute(run, "update_stored_schedule", columns)
@@ -99,7 +99,7 @@ class SqlSchedules(SqlFeature):
         self._database.under_transfer_lock(lock_id, write)
 
     def load_schedules(self, lock_id: str, schedules: Sequence[ScheduleRow]) -> None:
-        def write(run: Run) -> None:
+        def write(run: RunQuery) -> None:
             for row in schedules:
                 execute(run, "delete_schedule", {"task": row.task, "name": row.name})
                 execute(run, "add_schedule", asdict(row))
@@ -107,8 +107,8 @@ class SqlSchedules(SqlFeature):
         self._database.under_transfer_lock(lock_id, write)
 
 
-def change_steps(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Steps[bool]:
-    """The steps of `change_schedule`, to run on any connection. Returns whether anything changed.
+def change_queries(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Queries[bool]:
+    """Yield the queries of `change_schedule`, to run on any connection. Returns whether anything changed.
 
     No worker can enqueue a run of the schedule until the transaction ends. The loop repeats only if another transaction has
     written the schedule in between.
@@ -152,7 +152,7 @@ def _columns(schedule: StoredSchedule) -> Params:
     }
 
 
-def _swap(before: ScheduleRow | None, after: ScheduleRow) -> Call:
+def _swap(before: ScheduleRow | None, after: ScheduleRow) -> QueryCall:
     """Return the query that adds a declared schedule, or updates a schedule that is still as in `before`.
 
     The query returns a row if it has written the schedule.

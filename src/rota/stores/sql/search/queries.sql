@@ -259,11 +259,11 @@ from rota_jobs as j
 where id in (
     select id
     from (
-        select id, row_number() over (partition by task order by id desc) as place
+        select id, row_number() over (partition by task order by id desc) as ordinal
         from rota_jobs as j
         where task in :names and (:queue is null or queue = :queue) and {is_retrying}
     ) as ranked
-    where place <= :limit
+    where ordinal <= :limit
 )
 order by id desc
 
@@ -299,11 +299,11 @@ from rota_history as h
 where id in (
     select id
     from (
-        select id, row_number() over (partition by task order by finished_at desc) as place
+        select id, row_number() over (partition by task order by finished_at desc) as ordinal
         from rota_history
         where state = 'failed' and task in :names and (:queue is null or queue = :queue)
     ) as ranked
-    where place <= :limit
+    where ordinal <= :limit
 )
 order by finished_at desc
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 
 from rota.errors import StoreError
-from rota.stores.sql.database import Database, Run
+from rota.stores.sql.database import Database, RunQuery
 
 log = logging.getLogger("rota")
 
@@ -16,7 +16,7 @@ def recount(database: Database) -> None:
     Never raises `StoreError`: the tables are usable without this, and the user may have no rights on the counters.
     """
 
-    def correct(run: Run) -> None:
+    def correct(run: RunQuery) -> None:
         run("begin_recount", {})
         run("recount", {})
 

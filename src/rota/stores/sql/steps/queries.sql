@@ -38,7 +38,7 @@ select 1
 select 0
 
 -- name: small_links
--- The job's links at `:places` whose results have at most `:max_bytes`. A place is a name and a number.
+-- The job's links at `:positions` whose results have at most `:max_bytes`. A position is a name and a number.
 select {link_columns}
 from rota_links
-where job = :job_id and (name, n) in ({listed_places}) and coalesce({result_bytes}, 0) <= :max_bytes
+where job = :job_id and (name, n) in ({listed_positions}) and coalesce({result_bytes}, 0) <= :max_bytes

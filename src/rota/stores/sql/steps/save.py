@@ -5,9 +5,6 @@ job has a further link to each child.
 
 The parameter `known` has the links that the running attempt relies on. A write is refused as `DIVERGED` if the stored links
 differ from the known links.
-
-The return type `Steps` has nothing to do with a job's steps. It is a generator that yields queries and receives their rows, and
-`run_steps` runs it. The functions whose names end in `_steps` return such generators.
 """
 
 from __future__ import annotations
@@ -18,10 +15,10 @@ from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
 from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
-from rota.stores.base.dialect import Command, Params, Row, Steps
+from rota.stores.base.dialect import Command, Params, Queries, Row
 from rota.stores.base.steps import has_page, pages
 from rota.stores.shared.chunks import chunked
-from rota.stores.sql.database import Run, Send, execute, run_steps
+from rota.stores.sql.database import RunQuery, Send, execute, run_queries
 from rota.stores.sql.dependencies.links import link_children
 from rota.stores.sql.insert import add
 
@@ -44,7 +41,7 @@ def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[
 
 
 def save_step(
-    run: Run,
+    run: RunQuery,
     worker: str,
     job: str,
     claim: int,
@@ -59,33 +56,33 @@ def save_step(
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
         # The step is already saved. If its stored result is the same, this call is a harmless repeat.
-        found = run_steps(run, _named_steps(job, limit=1, name=name, after=None))
+        found = run_queries(run, _named_queries(job, limit=1, name=name, after=None))
         return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
-    run_steps(run, mark_steps(worker, job, claim))
+    run_queries(run, mark_steps_queries(worker, job, claim))
     for chunk in chunked(children):
         add(run, chunk, now)
     if children:
-        run_steps(run, link_children(job, name, [child.id for child in children]))
+        run_queries(run, link_children(job, name, [child.id for child in children]))
     return Appended.SAVED
 
 
-def refusal(run: Run, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
+def refusal(run: RunQuery, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
     """Lock a running job. Return the reason if this attempt may not write to the job, and otherwise `None`."""
-    return run_steps(run, refusal_steps(worker, job, claim, known))
+    return run_queries(run, refusal_queries(worker, job, claim, known))
 
 
-def refusal_steps(worker: str, job: str, claim: int, known: Sequence[Link]) -> Steps[Appended | None]:
+def refusal_queries(worker: str, job: str, claim: int, known: Sequence[Link]) -> Queries[Appended | None]:
     """Yield the queries of `refusal`."""
     if not (yield "lock_claim", claim_params(worker, job, claim)):
         return Appended.LOST
     for query, page in pages(known):
-        stored = yield from _named_steps(*query)
+        stored = yield from _named_queries(*query)
         if not has_page(stored, page):
             return Appended.DIVERGED
     return None
 
 
-def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Steps[list[Link]]:
+def _named_queries(job: str, limit: int, name: str, after: tuple[str, int] | None) -> Queries[list[Link]]:
     """Return a page of a job's links with this name.
 
     The job's version is stored in a column, but is returned as a link under the name `VERSION_LINK`.
@@ -99,19 +96,19 @@ def _named_steps(job: str, limit: int, name: str, after: tuple[str, int] | None)
     return list(map(link, found))
 
 
-def pin_version(run: Run, worker: str, job: str, claim: int, version: int) -> int | None:
+def pin_version(run: RunQuery, worker: str, job: str, claim: int, version: int) -> int | None:
     if not (found := run("pin_version", {**claim_params(worker, job, claim), "job_version": version})):
         return None
     return int(found[0][0])
 
 
-def version_links(run: Run, job: str) -> list[Link]:
+def version_links(run: RunQuery, job: str) -> list[Link]:
     """Return the job's version as a list of one link, or an empty list if the job has no version."""
-    return run_steps(run, _named_steps(job, limit=1, name=VERSION_LINK, after=None))
+    return run_queries(run, _named_queries(job, limit=1, name=VERSION_LINK, after=None))
 
 
 def replace_children(
-    run: Run, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
+    run: RunQuery, worker: str, job: str, claim: int, name: str, children: Mapping[int, NewJob], now: Micros | None
 ) -> bool:
     """Insert new children in place of a step's children that a retry found missing. Return false if the claim is lost.
 
@@ -123,11 +120,11 @@ def replace_children(
     new = {n: children[n] for (n,) in missing if n in children}
     for chunk in chunked(list(new.values())):
         add(run, chunk, now)
-    run_steps(run, link_children(job, name, [child.id for child in new.values()], numbers=new.keys()))
+    run_queries(run, link_children(job, name, [child.id for child in new.values()], numbers=new.keys()))
     return True
 
 
-def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
+def mark_gathers(run: RunQuery, gathers: Sequence[Row]) -> None:
     """Record that a child of each of these gathers runs at most once. A row of `gathers` has a job id and a step name.
 
     The record is a mark: a link whose name is the gather's name plus a suffix. The given gathers get the suffix `AT_MOST_ONCE`.
@@ -142,7 +139,7 @@ def mark_gathers(run: Run, gathers: Sequence[Row]) -> None:
         gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": suffix})
 
 
-def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Steps[Joined]:
+def join_queries(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Queries[Joined]:
     """Yield the queries that save a job's steps in the caller's transaction.
 
     `links` has the name and the result of each step. The generator returns `LOST` if the claim is no longer current. Otherwise
@@ -154,14 +151,14 @@ def join_steps(worker: str, job: str, claim: int, links: Sequence[tuple[str, str
     if not (yield "holds_claim", claim_params(worker, job, claim)):
         return Joined.LOST
     if not prepared:
-        yield from mark_steps(worker, job, claim)
+        yield from mark_steps_queries(worker, job, claim)
     inserted: list[Row] = []
     for name, result in links:
         inserted = yield "insert_step", {"job_id": job, "name": name, "result": result}
     return Joined.SAVED if inserted else Joined.EXISTS
 
 
-def has_written_steps() -> Steps[bool]:
+def has_written_queries() -> Queries[bool]:
     """Yield the query `has_written`. The generator returns whether the caller's transaction may have written anything."""
     return bool((yield "has_written", {}))
 
@@ -171,7 +168,7 @@ def kept_outcome(row: Row) -> KeptOutcome:
     return KeptOutcome(id, task, State(state), result, reason)
 
 
-def mark_steps(worker: str, job: str, claim: int) -> Steps[None]:
+def mark_steps_queries(worker: str, job: str, claim: int) -> Queries[None]:
     """Yield the query that marks a running job as having steps.
 
     A marked job no longer expires, and its links are processed when the job ends.

@@ -12,7 +12,7 @@ from rota.model import Changed, Link, NewJob, State, Transition
 from rota.model.queries import VersionCount
 from rota.model.workflows import Appended, Restart
 from rota.stores.sql import rows, transitions
-from rota.stores.sql.database import run_steps
+from rota.stores.sql.database import run_queries
 from rota.stores.sql.dependencies.settle import one_by_one
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.messages import signals
@@ -24,8 +24,8 @@ class SqlSteps(SqlFeature):
     def steps(self, job: str) -> list[Link]:
         return SqlReader(self._database).steps(job)
 
-    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
-        params = {"job_id": job, "places": msgspec.json.encode(places).decode(), "max_bytes": max_bytes}
+    def small_links(self, job: str, positions: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+        params = {"job_id": job, "positions": msgspec.json.encode(positions).decode(), "max_bytes": max_bytes}
         return list(map(save.link, self._database.read("small_links", params)))
 
     def save_step(
@@ -73,7 +73,7 @@ class SqlSteps(SqlFeature):
         return self._database.fast_transaction(lambda send, _: add(one_by_one(send)))
 
     def prepare_steps(self, worker: str, job: str, claim: int) -> None:
-        self._database.transaction(lambda run: run_steps(run, save.mark_steps(worker, job, claim)))
+        self._database.transaction(lambda run: run_queries(run, save.mark_steps_queries(worker, job, claim)))
 
     def reset_attempts(self, worker: str, job: str, claim: int) -> None:
         self._database.transaction(lambda run: run("reset_attempts", save.claim_params(worker, job, claim)))

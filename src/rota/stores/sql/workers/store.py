@@ -11,9 +11,9 @@ from rota._utils.clock import Micros
 from rota.errors import StoreError
 from rota.model import HeartbeatResult, Lost, Report, RescueResult, Start, StartResult, WorkerRow
 from rota.rules import dependencies
-from rota.stores.base.dialect import Call
+from rota.stores.base.dialect import QueryCall
 from rota.stores.sql import migrate, rows, transitions
-from rota.stores.sql.database import Run, execute
+from rota.stores.sql.database import RunQuery, execute
 from rota.stores.sql.dependencies.settle import settle_if_pending
 from rota.stores.sql.feature import SqlFeature
 from rota.stores.sql.steps import save
@@ -31,7 +31,7 @@ class SqlWorkers(SqlFeature):
             )
 
     def leave(self, worker: str, now: Micros | None = None) -> None:
-        def leave(run: Run) -> None:
+        def leave(run: RunQuery) -> None:
             transitions.leave(run, worker, now)
             execute(run, "delete_outdated", {"worker": worker})
 
@@ -44,7 +44,7 @@ class SqlWorkers(SqlFeature):
         self._database.send([("expire", {"worker": worker, "now": now})], durable=False)
 
     def heartbeat(self, worker: str, running: Sequence[Report], now: Micros | None = None) -> HeartbeatResult:
-        calls: list[Call] = [("heartbeat", {"worker": worker, "now": now}), ("needs", {})]
+        calls: list[QueryCall] = [("heartbeat", {"worker": worker, "now": now}), ("needs", {})]
         progress = rows.report_params(worker, running)
         if progress["ids"]:
             calls.append(("progress", progress))
@@ -100,12 +100,12 @@ class SqlWorkers(SqlFeature):
     def record_starts(self, worker: str, starts: Sequence[Start]) -> list[StartResult]:
         # If a job appears under two claims, only the later claim can be current. The sort lets that claim win in the dict.
         entries = {start.id: (start.claim, start.at_most_once) for start in sorted(starts, key=attrgetter("claim"))}
-        record: Call = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
+        record: QueryCall = ("record_starts", {"worker": worker, "ids": list(entries), "entries": rows.as_json(entries)})
         if any(start.at_most_once for start in starts):
             # These starts are recorded durably. If a gather enqueued one of the jobs, the gather gets a mark, so that a retry
             # of the gathering job does not repeat that job.
             marking = [start.id for start in starts if start.at_most_once and start.marks_gather]
-            find_gathers: Call = ("unmarked_gathers", {"ids": marking, "name": dependencies.AT_MOST_ONCE})
+            find_gathers: QueryCall = ("unmarked_gathers", {"ids": marking, "name": dependencies.AT_MOST_ONCE})
             owned, gathers = self._database.send([record, find_gathers])
             if gathers:
                 self._database.transaction(lambda run: save.mark_gathers(run, gathers))

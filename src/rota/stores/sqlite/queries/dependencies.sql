@@ -119,9 +119,9 @@ from (
 -- name: set_tickets
 -- Give these jobs their positions in their sequences: [sequence, ticket] by id.
 update rota_jobs
-set sequence = json_extract(place.value, '$[0]'), ticket = json_extract(place.value, '$[1]')
-from json_each(:entries) as place
-where rota_jobs.id = place.key
+set sequence = json_extract(entry.value, '$[0]'), ticket = json_extract(entry.value, '$[1]')
+from json_each(:entries) as entry
+where rota_jobs.id = entry.key
 
 -- name: keep_dropped_outcomes
 -- Of the jobs that `drop` is about to delete, keep the outcomes of those that have followers. `entries` has an `End` by job id.
@@ -161,5 +161,5 @@ from json_each(:entries)
 -- No-op: a transaction that writes sees every job.
 select 1 where false
 
--- fragment: listed_places
-select cast(json_extract(value, '$[0]') as text), cast(json_extract(value, '$[1]') as integer) from json_each(:places)
+-- fragment: listed_positions
+select cast(json_extract(value, '$[0]') as text), cast(json_extract(value, '$[1]') as integer) from json_each(:positions)

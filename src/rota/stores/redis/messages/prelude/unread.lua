@@ -1,4 +1,4 @@
--- What becomes of messages that a job leaves unread or drops; see `rota.stores.base.extended.ExtendedStore.post_to_key`.
+-- What becomes of messages that a job leaves unread or drops; see `rota.stores.Store.post_to_key`.
 -- A message can be posted to a unique key instead of a job. Such a message has an *envelope*, which has all that is needed to
 -- deliver the message to another job. The envelope is stored as a link with the same number as the message, under the name that
 -- `Unread.envelopes_name` returns.
