@@ -127,7 +127,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     processes = getattr(config, "workerinput", {}).get("workercount", 1)
     long = [item for item in items if item.get_closest_marker("timeout")]
     files = [list(tests) for _, tests in groupby(long, lambda item: item.path)]
-    chosen, total = set(long), len(items)
+    chosen = set(long)
+    total = len(items)
     others = [item for item in items if item not in chosen]
     items.clear()
     for process in range(processes):
@@ -242,7 +243,9 @@ def no_leaks() -> Iterator[None]:
 
     It comes first and so ends last, when the test's own fixtures have closed what they opened.
     """
-    threads, files, clients = _threads(), _files(), _clients()
+    threads = _threads()
+    files = _files()
+    clients = _clients()
     yield
     _cancel_background_tasks()
     left = [

@@ -149,7 +149,8 @@ def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
         for stack in (each for part in ("exception", "threads") for each in event.get(part, {}).get("values", ())):
             for frame in (stack.get("stacktrace") or {}).get("frames", ()):
                 frame.pop("vars", None)
-    secrets, redactor = secrets_of(job), Redactor()
+    secrets = secrets_of(job)
+    redactor = Redactor()
     return event | {name: _without(secrets, redactor, event[name]) for name in _FREE_TEXT if name in event}
 
 

@@ -20,7 +20,8 @@ pytestmark = pytest.mark.all_stores
 
 
 def test_a_cancelled_job_does_not_run(app: Rota) -> None:
-    waiting, later = app.send("t"), app.named("t").using(delay=3600).enqueue()
+    waiting = app.send("t")
+    later = app.named("t").using(delay=3600).enqueue()
     assert [waiting.cancel(), app.cancel(later.id)] == [State.CANCELLED, State.CANCELLED]
     assert app.drain() == []
     assert (waiting.status, waiting.reason, later.refresh().status) == (State.CANCELLED, "cancelled", State.CANCELLED)

@@ -184,7 +184,8 @@ def test_an_expired_pause_is_not_reported(mail_app: Rota, clock: Clock) -> None:
 
 
 def test_a_job_reports_that_its_queue_is_paused(mail_app: Rota, clock: Clock) -> None:
-    job, later = mail_app.send("send"), mail_app.named("send").using(delay=60).enqueue()
+    job = mail_app.send("send")
+    later = mail_app.named("send").using(delay=60).enqueue()
     mail_app.pause("mail", by="Ada")
     clock.forward(5)
     for each in (job, later):

@@ -86,10 +86,12 @@ def test_named_tuples_and_header_pairs_are_redacted_and_token_counts_are_not(mem
     def call(login: Login, server: Server, headers: list[object], max_tokens: int, api_tokens: list[str]) -> Login:
         return login
 
-    login, headers = Login("ada", "s1"), [["Authorization", "s2"], ["Accept", "*"], {"name": "X-Api-Key", "value": "s3"}]
+    login = Login("ada", "s1")
+    headers = [["Authorization", "s2"], ["Accept", "*"], {"name": "X-Api-Key", "value": "s3"}]
     job = call.enqueue(login, Server([login]), headers, 256, ["s4"])
     memory.drain()
-    redactor, hidden = Redactor(memory.tasks), "[redacted]"
+    redactor = Redactor(memory.tasks)
+    hidden = "[redacted]"
     assert redactor.arguments(job.refresh().row) == {
         "login": ["ada", hidden],
         "server": {"logins": [["ada", hidden]]},

@@ -96,7 +96,8 @@ def test_cancelling_a_queue_includes_jobs_that_ran_and_were_rescheduled_during_t
 
 
 def test_a_selected_job_that_has_run_again_is_not_retried(app, clock):
-    job, client = fail(app), client_of(app)
+    job = fail(app)
+    client = client_of(app)
     page = client.get(f"/jobs/{job.id}")
     clock.forward(1)
     job.retry()

@@ -14,7 +14,8 @@ pytestmark = [pytest.mark.slow, pytest.mark.all_stores]
 
 def test_a_paused_task_waits_in_every_queue_and_is_no_problem(clocked: Rota, clock: Clock) -> None:
     charge, ship = (clocked.task(name=name)(lambda: None) for name in ("charge", "ship"))
-    first, other = charge.enqueue(), charge.using(queue="other").enqueue()
+    first = charge.enqueue()
+    other = charge.using(queue="other").enqueue()
     ship.enqueue()
     clocked.pause_task(charge, 600, by="Ada")
     assert [event.task for event in clocked.drain()] == ["ship"]
@@ -35,7 +36,8 @@ def test_a_paused_task_waits_in_every_queue_and_is_no_problem(clocked: Rota, clo
 @pytest.mark.parametrize("limit", [None, Limit(1, name="partner")], ids=["free", "shared-limit"])
 def test_a_worker_skips_a_paused_task_until_it_is_resumed(app: Rota, limit: Limit | None) -> None:
     charge, ship = (app.task(name=name, concurrency=limit)(lambda number: None) for name in ("charge", "ship"))
-    charges, shipments = charge.enqueue_many([(1,)] * 5), ship.enqueue_many([(1,)] * 5)
+    charges = charge.enqueue_many([(1,)] * 5)
+    shipments = ship.enqueue_many([(1,)] * 5)
     app.pause_task("charge")
     with working(app, concurrency=2):
         eventually(lambda: set(states(*shipments)) == {"succeeded"})

@@ -61,7 +61,9 @@ def test_invalid_declarations_raise_where_they_are_made():
 
 @pytest.mark.parametrize("early", [False, True])
 def test_everything_that_a_blueprint_declares_reaches_each_app_once(new_app, early):
-    tasks, seen, first = Blueprint(), [], new_app()
+    tasks = Blueprint()
+    seen = []
+    first = new_app()
     if early:
         first.include(tasks)
     tasks.on_start(lambda job: seen.append("start"))
@@ -89,7 +91,9 @@ def test_everything_that_a_blueprint_declares_reaches_each_app_once(new_app, ear
 
 
 def test_the_latest_app_gets_the_enqueues_and_an_earlier_one_still_runs_its_jobs(new_app):
-    tasks, first, second = Blueprint(), new_app(), new_app()
+    tasks = Blueprint()
+    first = new_app()
+    second = new_app()
     count = tasks.task(name="count", keep_result=True)(lambda: current_job().step("one", lambda: 1))
     bound = count.using(priority=1)
     first.include(tasks)
@@ -104,7 +108,9 @@ def test_the_latest_app_gets_the_enqueues_and_an_earlier_one_still_runs_its_jobs
 
 
 def test_a_blueprints_job_enqueues_and_gathers_in_its_own_app(new_app):
-    tasks, first, later = Blueprint(), new_app(), []
+    tasks = Blueprint()
+    first = new_app()
+    later = []
     double = tasks.task(name="double", keep_result=True)(lambda n: 2 * n)
 
     @tasks.task(keep_result=True, max_attempts=1)
@@ -122,7 +128,8 @@ def test_a_blueprints_job_enqueues_and_gathers_in_its_own_app(new_app):
 
 
 def test_a_taken_name_is_refused(new_app):
-    tasks, app = Blueprint(), new_app()
+    tasks = Blueprint()
+    app = new_app()
     tasks.task(print, name="same")
     app.task(repr, name="same")
     with pytest.raises(ConfigError, match="two tasks are named same"):
@@ -196,7 +203,8 @@ def test_an_import_error_is_raised_every_time(project, new_app):
 
 
 def test_each_job_gets_a_flask_application_context(new_app):
-    app, names = new_app(), []
+    app = new_app()
+    names = []
     app.wrap_jobs(Flask("bakery").app_context)
 
     @app.task
@@ -211,7 +219,8 @@ def test_each_job_gets_a_flask_application_context(new_app):
 
 
 def test_hooks_after_a_job_get_a_flask_application_context(new_app):
-    app, names = new_app(), []
+    app = new_app()
+    names = []
     app.wrap_jobs(Flask("bakery").app_context)
     app.on_success(lambda job, result: names.append(current_app.name))
 
@@ -227,7 +236,8 @@ def test_hooks_after_a_job_get_a_flask_application_context(new_app):
 @pytest.mark.parametrize("is_async", [False, True])
 @pytest.mark.parametrize("when", ["enter", "exit"])
 def test_a_context_that_raises_fails_the_attempt(new_app, when, is_async):
-    app, seen = new_app(), []
+    app = new_app()
+    seen = []
 
     @contextmanager
     def transaction():
@@ -265,7 +275,8 @@ def test_a_context_that_cannot_be_entered_for_each_job_is_refused(new_app):
 def test_an_isolated_task_never_runs_without_its_context(project, new_app):
     source = "import rota\ntasks = rota.Blueprint()\n@tasks.task(isolated=True, max_attempts=1)\ndef bake(): ..."
     project({"bakery/__init__.py": "", "bakery/oven.py": source})
-    bakery, app = importlib.import_module("bakery.oven"), new_app()
+    bakery = importlib.import_module("bakery.oven")
+    app = new_app()
     app.include(bakery.tasks)
     app.wrap_jobs(Flask("bakery").app_context)
     job = bakery.bake.enqueue()

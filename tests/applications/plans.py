@@ -203,7 +203,9 @@ class _Planner:
     def call(self) -> Options:
         """Draw an enqueue. Its `script` says how its first runs end."""
         self.enqueued += 1
-        rng, number, task = self.random, self.enqueued, self.random.choice(self.names)
+        rng = self.random
+        number = self.enqueued
+        task = self.random.choice(self.names)
         using = self.some(0.2, delay=[5, 40, 200], priority=[1], key=list(KEYS), expires=[15, 100], max_attempts=[1, 2])
         using |= self.some(0.1, queue=["q", "default"], timeout=[800], fair=["x", "y"], connection=["commit", "rollback"])
         using |= {"metadata": {"customer": "acme"}} if number % 7 == 0 else {}

@@ -173,14 +173,17 @@ class Promises:
         return "by" in spec or "fair" in spec or any("key" in spec.get(kind, ()) for kind in LIMITS)
 
     def note_schedule(self, task: str, value: str, timing: Options, using: Options) -> None:
-        now, old = self.now, self.schedules.get((task, value))
+        now = self.now
+        old = self.schedules.get((task, value))
         if "cron" in timing:  # Kathmandu is an odd number of minutes ahead
             first, interval = 60 * ("zone" in timing), 120
         elif "zone" in timing:
-            first, interval = now + timing.get("start", 10), 86_400
+            first = now + timing.get("start", 10)
+            interval = 86_400
         else:
             keeps_phase = old and {"cron", "zone", "start"}.isdisjoint(old.timing | timing)
-            first, interval = old.first if keeps_phase else now + timing.get("start", 0), INTERVAL
+            first = old.first if keeps_phase else now + timing.get("start", 0)
+            interval = INTERVAL
         self.schedules[task, value] = Timetable(task, value, timing, using, now, first, interval)
         self.timetables.append(self.schedules[task, value])
 
@@ -229,7 +232,8 @@ class Promises:
             self.check(self.running.count(partition) < size, "a concurrency limit holds", job)
         if partition := self.partition(job.task, "rate", value):
             rate = spec["rate"]
-            burst, units = rate.get("burst", 1), cost(value) if "cost" in rate else 1
+            burst = rate.get("burst", 1)
+            units = cost(value) if "cost" in rate else 1
             left, since = self.saved_up.get(partition, (0, -NEVER))
             left = min(burst, left + (self.now - since) / (self.key_sizes.get(partition) or rate["size"]) / 0.9)
             self.check(left >= min(units, burst), "a rate spaces starts", job, left, units)
@@ -257,7 +261,8 @@ class Promises:
             self.scheduled[self.rows[id].task, json.loads(self.rows[id].row.args)["value"]] = seconds(self.rows[id].created_at)
         self._follow_successors()
         for id, job in sorted(self.jobs.items()):
-            row, before = self.rows.get(id), job.status
+            row = self.rows.get(id)
+            before = job.status
             job.gone = row is None
             job.status = str(row.status) if row else before if before in FINAL else job.ended or "cancelled"
             self.check(row or before in FINAL or job.ended or not job.ours, "no unfinished job vanishes", job)
@@ -271,7 +276,8 @@ class Promises:
             self.check(job.ended in (None, job.status) or not job.ours, f"a job that must be {job.ended} is", job, job.status)
 
     def check_entries(self, found: list[str], what: str) -> None:
-        extra, missing = Counter(found) - Counter(self.committed), Counter(self.committed) - Counter(found)
+        extra = Counter(found) - Counter(self.committed)
+        missing = Counter(self.committed) - Counter(found)
         self.check(not (extra or missing), f"a transaction {what} once if its work succeeds, else never", None, extra, missing)
 
     def check_drained(self) -> None:
@@ -353,7 +359,8 @@ class Promises:
         self.check(current.metadata == job.using.get("metadata", {}), "a job has its own metadata", job, current.metadata)
         if "size" not in (spec := self.specs[job.task]):
             # `drain` cannot stop a sync task, and no public name shows the timeout that a worker would apply.
-            timeout, wanted = current._attempt.timeout, job.using.get("timeout", spec.get("timeout"))
+            timeout = current._attempt.timeout
+            wanted = job.using.get("timeout", spec.get("timeout"))
             self.check(
                 timeout == (wanted and wanted * 1_000_000), "a job has its own timeout, or else its task's", job, timeout
             )

@@ -41,7 +41,8 @@ class Sessions:
             job.continue_as_new(key, 1, "ok")
 
     def post(self, key: str, connection: Any = None) -> None:
-        rng, number = self.random, len(self.keys[key])
+        rng = self.random
+        number = len(self.keys[key])
         args = key, rng.randint(1, 3), rng.choice(["ok", "ok", "late", "continue", "fail"])
         task = self.task.using(key=key, connection=connection, expires=rng.choice([None, None, 15]))
         assert task.post("n", number, str(number), args=args) is not None

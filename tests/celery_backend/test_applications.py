@@ -60,7 +60,8 @@ def test_a_url_with_several_hosts_is_shown_without_its_password(tmp_path):
 
 
 def test_celerys_command_line_and_result_backend_need_no_import(tmp_path):
-    python, url = environments.python("5.7"), f"sqlite:///{tmp_path}/jobs.db"
+    python = environments.python("5.7")
+    url = f"sqlite:///{tmp_path}/jobs.db"
     (tmp_path / "shop.py").write_text(
         f"import celery\napp = celery.Celery(broker='rota+{url}', backend='rota+{url}')\n"
         "@app.task(name='add')\ndef add(a, b):\n    return a + b"
@@ -74,7 +75,8 @@ def test_celerys_command_line_and_result_backend_need_no_import(tmp_path):
 
 @pytest.mark.full
 def test_the_guide_moves_an_application_over_and_back(request, tmp_path):
-    programs, page = environments.python("5.7").parent, GUIDE.read_text("utf-8")
+    programs = environments.python("5.7").parent
+    page = GUIDE.read_text("utf-8")
     with serving(listen="tcp") as redis, fresh_url("postgres", request, tmp_path) as url, Rota(url) as store:
         page = page.replace("redis://localhost:6379/0", redis.url()).replace("postgresql://localhost/shop", url)
         commands = [

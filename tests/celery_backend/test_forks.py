@@ -63,7 +63,8 @@ def lose_the_store(**_):
 def working(folder, source, *flags, url=None, **variables):
     """Yield a function that prints an expression in a sender. The worker logs to `log.txt`."""
     (folder / "forks.py").write_text(source)
-    python, variables = environments.python("5.7"), {"URL": f"rota+{url or 'sqlite:///jobs.db'}", **variables}
+    python = environments.python("5.7")
+    variables = {"URL": f"rota+{url or 'sqlite:///jobs.db'}", **variables}
     command = [python, "-m", "celery", "-A", "forks", "worker", "-c", "1", "-f", "log.txt", *flags]
     with subprocess.Popen(command, cwd=folder, env=ENVIRONMENT | variables, stdout=subprocess.DEVNULL) as worker:
         try:

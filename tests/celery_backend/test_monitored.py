@@ -97,7 +97,8 @@ def test_monitors_see_workers_and_tasks(version, kind, only, request, tmp_path):
 
 
 def test_connections_do_not_grow_with_the_pool_and_rota_keeps_its_loggers(request, tmp_path):
-    python, log = environments.python("5.7"), tmp_path / "worker.log"
+    python = environments.python("5.7")
+    log = tmp_path / "worker.log"
     (tmp_path / "shop.py").write_text(APP)
     with ready_database("postgres", request, tmp_path) as url:
         run(tmp_path, python, "-c", "import shop\nfor _ in range(12): shop.work.delay(True)", BROKER=f"rota+{url}")

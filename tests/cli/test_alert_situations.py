@@ -88,7 +88,8 @@ class Site:
 
     def worker(self, *schedules: tuple[str, str], minutes: int = 30 * DAY, queues: list[str] | None = None) -> None:
         """Register a worker whose code has these schedules."""
-        id, recorder = joined(self.app, minutes * 60, queues), self.recorder()
+        id = joined(self.app, minutes * 60, queues)
+        recorder = self.recorder()
         recorder.worker = lambda: next(each for each in self.app.store.workers() if each.id == id)
         recorder.schedules = lambda: schedules
         recorder.flush()
@@ -326,7 +327,8 @@ def workers_stop_while_many_fail(site: Site) -> None:
 
 def history_is_full(site: Site, *, recovers: bool = False) -> None:
     site.monkeypatch.setattr("rota.rules.history.rollup.MAX_NAMES", 1)
-    work, other = site.start(app=PRUNED), site.app.task(name="other")(lambda _: None)
+    work = site.start(app=PRUNED)
+    other = site.app.task(name="other")(lambda _: None)
     site.run(2, jobs(other, 1))
     site.mark()
     site.run(1, jobs(work, 0, 2 if recovers else 4))

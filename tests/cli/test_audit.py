@@ -72,7 +72,8 @@ def test_an_override_names_its_operator_until_code_replaces_it(shop, call):
 
 
 def test_records_of_one_instant_are_all_kept_for_thirty_days(shop):
-    day, id = 86_400 * SECOND, shop.app.send("t").id
+    day = 86_400 * SECOND
+    id = shop.app.send("t").id
     for user in ("ada", "bo"):
         audit.record(shop.app.store, user, "dashboard", "retry", "retried 1 job", 100 * day, ids=[id])
     assert [each.user for each in audit.records(shop.app.store, limit=5, before=None, now=129 * day)] == ["bo", "ada"]
@@ -147,7 +148,8 @@ def test_a_record_catches_up_after_a_failed_write(url, monkeypatch):
         raise StoreUnavailable("the store is unavailable")
 
     with Rota(url) as app:
-        missed, written = app.send("t").id, app.send("t").id
+        missed = app.send("t").id
+        written = app.send("t").id
         recorder = audit.Recorder(app.store, "ada", "dashboard", "cancel", app.now)
         with monkeypatch.context() as patch:
             patch.setattr(audit, "record", unavailable)

@@ -32,7 +32,8 @@ def test_jobs_are_changed_by_their_ids(shop: Shop, call: Call) -> None:
 def test_a_retry_gives_a_job_that_lost_all_its_workers_its_attempts_again(url: str, call: Call) -> None:
     with Rota(url) as app:
         app.task(name="t", max_attempts=2)(lambda: None)
-        by_id, by_filter = app.send("t"), app.named("t").using(queue="other").enqueue()
+        by_id = app.send("t")
+        by_filter = app.named("t").using(queue="other").enqueue()
         for job in (by_id, by_filter, by_id, by_filter):
             worker = WorkerRow(
                 new_id(), "w", host="here", pid=1, queues=None, tasks=["t"], concurrency=1, lease=SECOND, version="1"

@@ -36,7 +36,8 @@ def _default_handlers():
 
 
 def before_call(monkeypatch, module, name, numbers, act):
-    real, calls = getattr(module, name), []
+    real = getattr(module, name)
+    calls = []
 
     def wrapper(*args, **options):
         calls.append(args)

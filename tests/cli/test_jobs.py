@@ -107,7 +107,8 @@ def test_show_reports_a_jobs_context(url: str, call: Call) -> None:
     with Rota(url, context=[tenant]) as app:
         context = copy_context()
         context.run(tenant.set, {"name": "acme"})
-        job, plain = context.run(app.send, "t"), app.send("t")
+        job = context.run(app.send, "t")
+        plain = app.send("t")
     assert "  context    tenant = {'name': 'acme'}\n" in call("jobs", "show", job.id)
     assert "context" not in call("jobs", "show", plain.id)
     assert [call.json("jobs", "show", each.id)["context"] for each in (job, plain)] == [{"tenant": {"name": "acme"}}, None]

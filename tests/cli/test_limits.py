@@ -170,7 +170,8 @@ def test_without_the_app_the_output_points_to_the_app_option(
 ) -> None:
     monkeypatch.delitem(sys.modules, "shop", raising=False)  # as above
     with Rota(url) as app:
-        queued, later = app.send("shop.call", "b"), app.named("shop.call").using(delay=60).enqueue("b")
+        queued = app.send("shop.call", "b")
+        later = app.named("shop.call").using(delay=60).enqueue("b")
         done = app.send("shop.other")
         app.cancel(done.id)
     for id in (limited[3].id, queued.id):

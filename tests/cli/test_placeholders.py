@@ -99,7 +99,8 @@ def test_python_can_forward_the_placeholder(app: Rota) -> None:
 
 
 def test_the_other_commands_refuse_the_placeholder(app: Rota) -> None:
-    waiting, stopped = app.tasks["sync"].enqueue(), cancelled(app.tasks["sync"].enqueue())
+    waiting = app.tasks["sync"].enqueue()
+    stopped = cancelled(app.tasks["sync"].enqueue())
     for args in (
         ("schedules", "add", "sync", "daily", "1", HIDDEN, "--cron", "@daily"),
         ("jobs", "retry", stopped.id, "--set", f"api_key={HIDDEN}"),
@@ -110,7 +111,9 @@ def test_the_other_commands_refuse_the_placeholder(app: Rota) -> None:
 
 
 def test_the_dashboards_forms_refuse_the_placeholder_in_a_field_named_by_redact(app: Rota) -> None:
-    client, job, value = client_of(app, redact=["iban"]), app.tasks["sync"].enqueue(), '{"iban": "[redacted]"}'
+    client = client_of(app, redact=["iban"])
+    job = app.tasks["sync"].enqueue()
+    value = '{"iban": "[redacted]"}'
     for path, form in (
         ("/jobs/new", {"task": "sync", "arg-data": value, "json-data": "1"}),
         ("/schedules/edit", {"new": "1", "task": "sync", "name": "daily", "when": "@daily", "args": f"[{value}]"}),
@@ -121,7 +124,9 @@ def test_the_dashboards_forms_refuse_the_placeholder_in_a_field_named_by_redact(
 
 
 def test_the_http_api_refuses_the_placeholder_except_from_a_signed_link(app: Rota) -> None:
-    job, value, secret = app.tasks["sync"].enqueue(), {"token": HIDDEN}, "s" * 32
+    job = app.tasks["sync"].enqueue()
+    value = {"token": HIDDEN}
+    secret = "s" * 32
     grant = Grant("ada", actions=["enqueue", "read", "signal"])
     with TestClient(Api(app, authorize=lambda _: grant, secret=secret)) as client:
         for path, body, parameter in (

@@ -47,7 +47,9 @@ def test_an_empty_search_names_its_unmatched_term_and_proposes_others(app: Rota)
 
 def test_failing_jobs_are_retried_with_their_followers(app: Rota) -> None:
     charge = app.task(name="charge", retry=600)(lambda: 1 / 0)
-    retrying, failed, later = charge.enqueue(), charge.using(max_attempts=1).enqueue(), charge.using(delay="1d").enqueue()
+    retrying = charge.enqueue()
+    failed = charge.using(max_attempts=1).enqueue()
+    later = charge.using(delay="1d").enqueue()
     follower = charge.using(after=failed).enqueue()
     app.drain()
     assert "retried 2 of 2 jobs, and 1 follower" in run(app, "jobs", "retry", "--failing", "--followers", "--yes").output
@@ -57,7 +59,8 @@ def test_failing_jobs_are_retried_with_their_followers(app: Rota) -> None:
 def test_listings_hide_secrets_and_json_hides_the_message_of_a_celery_job(app: Rota) -> None:
     job = app.send("login", kwargs={"password": "hunter2"}, secret_envelope="raw message")
     for command in (["jobs"], ["jobs", "show", job.id]):
-        shown, printed = run(app, *command).output, run(app, *command, "--json", "--show-secrets").output
+        shown = run(app, *command).output
+        printed = run(app, *command, "--json", "--show-secrets").output
         assert ("hunter2" in shown, "raw message" in shown, "redacted" in shown) == (False, False, True)
         assert ("hunter2" in printed, "raw message" in printed) == (True, False)
 

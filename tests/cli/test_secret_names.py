@@ -80,7 +80,8 @@ def test_an_operator_selects_by_the_shown_name_of_a_signal(
 def test_the_http_api_needs_the_true_name_of_a_signal_and_does_not_record_it(
     app: Rota, call: Call, waiting: list[Job[Any]]
 ) -> None:
-    client, path = TestClient(Api(app, authorize=lambda _: Grant("ada"))), f"/v1/jobs/{waiting[0].id}/signals"
+    client = TestClient(Api(app, authorize=lambda _: Grant("ada")))
+    path = f"/v1/jobs/{waiting[0].id}/signals"
     assert client.post(f"{path}/confirm [redacted]").status_code == 422
     assert client.post(f"{path}/confirm {SECRET}").json()["sent"]
     assert "sent the signal 'confirm [redacted]'" in call("audit")
@@ -92,7 +93,8 @@ def test_streams_with_secrets_stay_distinct_and_can_be_selected_and_resumed(app:
         for number, each in enumerate([*passwords, *passwords, "log"]):
             current_job().emit(f"out {each}", number)
 
-    job, client = write.enqueue(SECRETS), TestClient(Api(app, authorize=lambda _: Grant("ada")))
+    job = write.enqueue(SECRETS)
+    client = TestClient(Api(app, authorize=lambda _: Grant("ada")))
     app.drain()
 
     def items(**options: Any) -> list[tuple[str, str, int]]:

@@ -214,7 +214,8 @@ def commands(shop: Shop, call: Call, *, as_json: bool, **values: object) -> Iter
 
 def pages(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
     """Request every page for every job, with the parameters of all pages. Forms come last, because they change things."""
-    one, several = client_of(shop.app), Client(Dashboard({"a": shop.app, "b": shop.app}, authorize=lambda _: "operator"))
+    one = client_of(shop.app)
+    several = Client(Dashboard({"a": shop.app, "b": shop.app}, authorize=lambda _: "operator"))
     rules = [(one, rule) for rule in PAGES.iter_rules()] + [(several, rule) for rule in STORES_ROUTES.iter_rules()]
     form = {"queue": "default", "worker": "none", "size": "1/d", "action": "edit", "priority": "2", "step": "first"}
     yield "a retry from a step", one.get("/jobs/from-step", query_string={"id": shop.ids["failed"], "step": "call"}).text
@@ -308,7 +309,8 @@ def test_only_a_secret_is_hidden(
 
 def test_a_delivered_result_keeps_a_link_that_repeats_a_secret(call: Call, open_shop: Callable[[str], Shop]) -> None:
     shop = open_shop(SECRET)
-    id, client = shop.ids["echoed"], TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
+    id = shop.ids["echoed"]
+    client = TestClient(Api(shop.app, authorize=lambda _: Grant("ada")))
     results = client.get(f"/v1/jobs/{id}").json()["result"], call.json("jobs", "wait", id)["result"]
     assert results == (f"/?key={SECRET}",) * 2
 
@@ -357,7 +359,8 @@ def test_a_schedules_form_keeps_a_redacted_key(url: str) -> None:
     with Rota(url) as app:
         task = app.task(lambda token: None, name="sync")
         task.using(key=f"sync:{SECRET}").save_schedule(Cron("@yearly", name="yearly"), token=SECRET)
-        client, names = client_of(app), {"task": "sync", "name": "yearly"}
+        client = client_of(app)
+        names = {"task": "sync", "name": "yearly"}
         form = client.get("/schedules/edit", query_string=names).text
         assert (SECRET in form, 'value="[redacted]"' in form) == (False, True)
         [seen] = re.findall(r'name="seen" value="([^"]*)"', form)
@@ -378,7 +381,8 @@ def test_a_hidden_step_or_signal_is_found_by_the_name_that_is_shown(url: str, ca
                 current_job().step(f"call {each} 1", ran.append, each)
             current_job().receive(f"go {passwords[1]}")
 
-        job, client = task.enqueue(secrets, 1, "1"), client_of(app)
+        job = task.enqueue(secrets, 1, "1")
+        client = client_of(app)
         app.drain()
         _, second, signal = shown = [step["name"] for step in call.json("jobs", "show", job.id)["steps"]]
         assert shown == ["call [redacted] 1", "call [redacted 2] 1", "go [redacted 2]"]

@@ -296,7 +296,8 @@ def test_top_drops_a_section_that_would_get_fewer_than_three_rows() -> None:
 def test_top_reads_the_latest_failures(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.cli.commands.top.snapshot._FAILURES", 2)
     with Rota("memory://", clock=(clock := Clock())) as clocked:
-        broken, ids = clocked.task(name="broken", max_attempts=1)(lambda: 1 / 0), []
+        broken = clocked.task(name="broken", max_attempts=1)(lambda: 1 / 0)
+        ids = []
         for _ in range(3):
             ids.append(broken.enqueue().id)
             clocked.drain()

@@ -104,7 +104,8 @@ def test_check_names_the_primaries_and_suggests_a_prefix_on_the_unused_one():
             with Rota(cluster.url(prefix=prefix)) as app:
                 app.migrate()
             args += ["--store", f"{prefix}={app.url}"]
-        [group], printed = Call().json(*args)["shared_primaries"], Call()(*args)
+        [group] = Call().json(*args)["shared_primaries"]
+        printed = Call()(*args)
         [free] = group["free_prefixes"]
         assert cluster.shard(free)[0] not in (shared, cluster.shard(apart)[0])
     assert f"rota-1: primary: 127.0.0.1:{shared.port}\n" in printed

@@ -59,7 +59,8 @@ def stopped(process: subprocess.Popen[str], number: int = signal.SIGTERM) -> lis
 
 @pytest.mark.all_stores
 def test_jobs_are_run_and_reported_in_lines(folder: Path, url: str, app: Rota) -> None:
-    greeted, broken = app.send("shop.greet", "Ada"), app.named("shop.broken").using(max_attempts=2).enqueue()
+    greeted = app.send("shop.greet", "Ada")
+    broken = app.named("shop.broken").using(max_attempts=2).enqueue()
     with worker(folder, url, "--name", "front") as process:
         assert greeted.wait(60).status is State.SUCCEEDED
         assert broken.wait(60).status is State.FAILED
@@ -101,7 +102,8 @@ def test_an_app_that_sets_up_logging_of_its_own_hides_no_line(folder: Path, url:
 
 
 def test_jobs_are_reported_in_json(folder: Path, url: str, app: Rota) -> None:
-    greeted, broken = app.send("shop.greet", "é\n"), app.named("shop.broken").using(max_attempts=1).enqueue()
+    greeted = app.send("shop.greet", "é\n")
+    broken = app.named("shop.broken").using(max_attempts=1).enqueue()
     with worker(folder, url, "--log-format", "json") as process:
         greeted.wait(60)
         broken.wait(60)
@@ -121,7 +123,8 @@ def test_jobs_are_reported_in_json(folder: Path, url: str, app: Rota) -> None:
 
 
 def test_only_named_queues_are_served(folder: Path, url: str, app: Rota) -> None:
-    mail, other = app.named("shop.greet").using(queue="mail").enqueue("Ada"), app.send("shop.greet", "Bob")
+    mail = app.named("shop.greet").using(queue="mail").enqueue("Ada")
+    other = app.send("shop.greet", "Bob")
     with worker(folder, url, "--queues", " mail, reports,", "--log-level", "warning") as process:
         assert mail.wait(60).status is State.SUCCEEDED
         lines = stopped(process)
@@ -258,7 +261,8 @@ def test_fork_shares_the_imported_app_unless_that_has_started_a_thread(tmp_path:
     url = f"sqlite:///{tmp_path}/jobs.db"
     (tmp_path / "forked.py").write_text(FORKED.replace("Rota()", f"Rota({url!r})") + start)
     with Rota(url) as app:
-        hung, job = app.named("hang").using(max_attempts=1).enqueue(), app.send("where")
+        hung = app.named("hang").using(max_attempts=1).enqueue()
+        job = app.send("where")
         command = [sys.executable, "-m", "rota", "worker", "--app", "forked:app", "--burst", "--fork", "--concurrency", "1"]
         with warm.Popen(command, cwd=tmp_path, stderr=subprocess.PIPE, text=True) as worker:
             log = worker.communicate(timeout=60)[1]

@@ -48,7 +48,8 @@ def test_a_waiting_job_has_no_due_time_and_is_not_due(flow: Flow, call: Call) ->
 
 
 def test_a_job_names_its_predecessor_apart_from_its_parents(flow: Flow) -> None:
-    first, parent = flow.square.using(sequence="a:7").enqueue(1), flow.square.enqueue(2)
+    first = flow.square.using(sequence="a:7").enqueue(1)
+    parent = flow.square.enqueue(2)
     second = flow.square.using(sequence="a:7", delay=3600, expires=60).enqueue(parent.output)
     assert second.explain().sentences[:2] == [
         f"It waits for 1 job: {parent.id}.",

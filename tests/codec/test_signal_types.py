@@ -116,7 +116,8 @@ VALUES += ['{"ok":[{"ok":[]}]}', '{"type":"No","note":"a"}', '{"$type":"Model","
 
 @pytest.mark.parametrize("kind", EXACT + OTHERS, ids=str)
 def test_a_type_description_accepts_every_value_that_the_decoder_accepts(kind: Any) -> None:
-    described, decode = read_type(describe_type(kind)), value_decoder(kind, "it")
+    described = read_type(describe_type(kind))
+    decode = value_decoder(kind, "it")
     assert described is not None
     for value in VALUES:
         try:

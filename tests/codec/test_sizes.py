@@ -118,7 +118,8 @@ def test_a_saved_error_ends_a_deep_chain_of_causes(monkeypatch):
 
 
 def test_the_key_of_a_mismatch_is_not_searched_for_in_a_large_payload(monkeypatch):
-    decoder, payload = msgspec.json.Decoder(dict[str, int]), b'{"ada":"x"}'
+    decoder = msgspec.json.Decoder(dict[str, int])
+    payload = b'{"ada":"x"}'
     with pytest.raises(msgspec.ValidationError) as caught:
         decoder.decode(payload)
     places = []

@@ -113,7 +113,8 @@ CASES = [
 
 @pytest.mark.parametrize(("kind", "text", "place"), CASES)
 def test_an_unknown_field_is_refused_in_arguments_cells_and_signals_but_not_in_a_stored_job(kind, text, place):
-    signature, signal = signature_for(kind), read_type(describe_type(kind))
+    signature = signature_for(kind)
+    signal = read_type(describe_type(kind))
     right, wrong = text % "", text % ',"flor":3'
     assert signature.validate(f'{{"to":{right}}}') == signature.decode(f'{{"to":{wrong}}}')
     assert signal.mismatch(right) is None

@@ -51,7 +51,8 @@ def fill(app: Rota) -> Shop:
     @app.task(name="greet", queue="mail")
     def greet(name: str) -> None: ...
 
-    succeeded, failed = add.enqueue(20, 22), [charge.enqueue(order) for order in (1, 3, 4)]
+    succeeded = add.enqueue(20, 22)
+    failed = [charge.enqueue(order) for order in (1, 3, 4)]
     app.drain()
     running, held = report.enqueue("north"), report.enqueue("south")
     admitted(app, "reports", slots=2)

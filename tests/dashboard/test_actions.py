@@ -152,7 +152,8 @@ def test_without_logging_actions_go_to_the_error_stream(client: Client, monkeypa
 
 def test_a_number_that_finds_nothing_is_offered_as_the_end_of_an_id(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.tasks.task.new_id", lambda: "0198c0de-0000-7000-8000-000012345678")
-    job, client = memory.task(name="ship")(lambda: None).enqueue(), client_of(memory)
+    job = memory.task(name="ship")(lambda: None).enqueue()
+    client = client_of(memory)
     assert "No jobs to cancel" in text(client.get("/jobs/change?action=cancel&scope=all&q=12345678"))
     assert listed(follow(client, client.get("/jobs?q=ship+12345678"), "an id that ends in 12345678")) == [job.id]
 
@@ -166,7 +167,9 @@ def test_an_action_on_failures_returns_to_the_same_queue_and_task(client: Client
 
 def test_a_confirmation_warns_that_a_halted_sequence_will_go_on(memory: Rota) -> None:
     post_entry = memory.task(name="post", retry=False)(lambda: 1 / 0).using(sequence="account", halt=True)
-    first, second, client = post_entry.enqueue(), post_entry.enqueue(), client_of(memory)
+    first = post_entry.enqueue()
+    second = post_entry.enqueue()
+    client = client_of(memory)
     memory.drain()
     assert "1 job halted a sequence" in text(client.get("/jobs/change?action=delete&scope=all&state=failed"))
     assert "halted a sequence" not in text(client.get(f"/jobs/change?action=delete&id={second.id}"))
@@ -180,7 +183,8 @@ def test_the_dialog_of_a_concurrency_limit_suggests_no_rate(client: Client) -> N
 @pytest.mark.parametrize("key", ["", '"acme"'])
 def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
-    client, form = client_of(shop.app), {"name": "api", "key": key, "size": "1/m"}
+    client = client_of(shop.app)
+    form = {"name": "api", "key": key, "size": "1/m"}
     assert "1/m with a burst of 3" in text(post(client, "/limits/override", form | {"burst": "3"}))
     page = client.get("/limits").text
     assert ('name="burst" value="3"' in page, size_state("1/m", 3, key or None) in page) == (True, True)
@@ -192,7 +196,8 @@ def test_the_form_of_an_override_sets_and_keeps_its_burst(shop: Shop, key: str) 
 
 def test_the_size_of_one_key_of_a_limit_is_overridden_and_cleared(shop: Shop) -> None:
     shop.app.task(name="sync", rate=Limit("60/m", key=lambda tenant: tenant, name="api"))(lambda tenant: None)
-    client, form = client_of(shop.app), {"name": "api", "key": "acme"}
+    client = client_of(shop.app)
+    form = {"name": "api", "key": "acme"}
     idle = text(client.get("/limits?name=api"))
     assert ("api 60/m per key" in idle, "Each key" in idle, "All jobs" in idle) == (True, True, False)
     assert "api 60/m per key" in (page := text(post(client, "/limits/override", form | {"size": "600/m"})))

@@ -135,7 +135,8 @@ def test_an_unknown_field_is_refused_only_in_a_typed_argument(memory: Rota) -> N
     @memory.task(name="ship")
     def ship(to: Address, copies: int = 1) -> None: ...
 
-    job, client = cancelled(memory.send("ship", {"gone": 1})), client_of(memory)
+    job = cancelled(memory.send("ship", {"gone": 1}))
+    client = client_of(memory)
     assert "has no field 'flor'" in text(post(client, "/jobs/new", {"task": "ship", "arg-to": '{"flor": 3}'}))
     assert "has no field 'flor'" in text(edit(client, job, to='{"flor": 3}'))
     assert "retried the job" in text(edit(client, job, copies="2"))
@@ -154,7 +155,8 @@ def cancelled(job: Job[Any]) -> Job[Any]:
 
 
 def test_computed_keys_follow_the_arguments_and_given_keys_stay(memory: Rota) -> None:
-    bill, client = billing(memory), client_of(memory)
+    bill = billing(memory)
+    client = client_of(memory)
     for options, order, keys in (
         ({"metadata": {"tenant": "only a tag"}}, "8", ("order:8", "globex")),
         ({"key": "mine", "fair": "vip"}, "9", ("mine", "vip")),
@@ -175,20 +177,23 @@ def test_a_stored_lasting_key_refuses_an_edit_after_a_deploy_has_removed_key_unt
 
 @pytest.mark.parametrize("options", [{"key_until": "1h"}, {"replace": True}])
 def test_a_lasting_or_debounced_key_refuses_only_an_edit_that_changes_it(memory: Rota, options: dict[str, Any]) -> None:
-    job, client = cancelled(billing(memory, **options).enqueue("acme", 7)), client_of(memory)
+    job = cancelled(billing(memory, **options).enqueue("acme", 7))
+    client = client_of(memory)
     assert "enqueue a new job instead" in text(edit(client, job, order="8"))
     assert "retried the job" in text(edit(client, job, note="again"))
 
 
 def test_a_key_is_not_left_behind_without_the_code_or_with_unreadable_arguments(memory: Rota) -> None:
-    job, client = cancelled(memory.named("bill").using(key="order:x").enqueue("acme", "x")), client_of(memory)
+    job = cancelled(memory.named("bill").using(key="order:x").enqueue("acme", "x"))
+    client = client_of(memory)
     assert "needs the task's code" in text(edit(client, job, **{"2": "8"}))
     billing(memory)
     assert "no longer fit the task" in text(edit(client, job, order="8"))
 
 
 def test_a_stale_form_does_not_undo_another_edit(memory: Rota) -> None:
-    job, client = cancelled(billing(memory).enqueue("acme", 7)), client_of(memory)
+    job = cancelled(billing(memory).enqueue("acme", 7))
+    client = client_of(memory)
     form = form_of(client.get(f"/jobs/arguments?id={job.id}"))
     edit(client, job, order="8")
     job.cancel()
@@ -204,7 +209,8 @@ def test_saved_steps_need_a_decision(memory: Rota, steps: str, result: int) -> N
     def flow(number: int) -> int:
         return current_job().step("tens", lambda: 10 * number) + number * number // number
 
-    job, client = flow.enqueue(0), client_of(memory)
+    job = flow.enqueue(0)
+    client = client_of(memory)
     memory.drain()
     assert "choose to start over or to keep them" in text(edit(client, job, number="2"))
     edit(client, job, steps, number="2")
@@ -224,7 +230,8 @@ def test_an_argument_that_is_another_jobs_output_cannot_be_edited(memory: Rota) 
 
 
 def test_a_celery_message_is_not_edited(memory: Rota) -> None:
-    job, client = failed(memory, id="1", args=[1], kwargs={}, secret_envelope="{}"), client_of(memory)
+    job = failed(memory, id="1", args=[1], kwargs={}, secret_envelope="{}")
+    client = client_of(memory)
     assert "Edit and retry" not in text(client.get(f"/jobs/{job.id}"))
     assert "send the task again" in text(post(client, "/jobs/arguments", {"id": job.id, "arg-args": "[2]"}))
 
@@ -238,7 +245,8 @@ def test_a_task_is_paused_and_resumed_from_its_page(memory: Rota) -> None:
 
 
 def test_viewers_cannot_enqueue_edit_arguments_or_pause_tasks(memory: Rota) -> None:
-    job, viewer = failed(memory), client_of(memory, "viewer")
+    job = failed(memory)
+    viewer = client_of(memory, "viewer")
     form = {"task": "anything", "id": job.id}
     for path in ("/jobs/new", "/jobs/arguments", "/tasks/pause", "/tasks/resume"):
         assert post(viewer, path, form).status_code == 403
@@ -256,7 +264,8 @@ def test_digits_are_text_for_every_kind_of_text_parameter(memory: Rota) -> None:
     def label(zip: str, /, *lines: str, **extra: str) -> list[str]:
         return [str(int(zip)), *lines, *extra.values()]
 
-    client, job = client_of(memory), label.enqueue("none", "a", floor="b")
+    client = client_of(memory)
+    job = label.enqueue("none", "a", floor="b")
     memory.drain()
     assert "retried the job" in text(edit(client, job, zip="10115", floor="3", **{"2": "7"}))
     assert "Enqueued label." in text(post(client, "/jobs/new", {"task": "label", "arg-zip": "10117"}))

@@ -41,7 +41,8 @@ def test_a_deleted_job_a_limit_and_a_schedule_name_their_operator(memory):
 def test_a_store_error_reports_and_records_what_was_changed_before_it(memory, monkeypatch):
     monkeypatch.setattr(bulk, "STEP_SECONDS", 600)
     memory.task(name="t")(lambda: None).enqueue_many([()] * 600)
-    client, remaining_calls = client_of(memory), [admin_jobs.change]
+    client = client_of(memory)
+    remaining_calls = [admin_jobs.change]
 
     def change_once(*args, **options):
         if not remaining_calls:

@@ -105,7 +105,8 @@ def test_charts_are_drawn_and_show_values_under_the_pointer(page: Page, shop: Sh
 
 
 def test_a_job_is_retried_edited_cancelled_and_deleted_from_its_page(visits: Visits, shop: Shop, url: str) -> None:
-    page, job = visits.page(timezone_id="Asia/Tokyo", locale="en-GB"), shop.failed[0]
+    page = visits.page(timezone_id="Asia/Tokyo", locale="en-GB")
+    job = shop.failed[0]
     page.goto(f"{url}/jobs/{job.id}")
     click(page, "Retry")
     reports(page, "Retried 1 job")
@@ -307,7 +308,8 @@ def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, me
 @pytest.mark.parametrize("screen", SCREENS)
 @pytest.mark.full(unless="phone")
 def test_a_signal_is_corrected_and_the_job_is_retried_from_a_step(visits: Visits, memory: Rota, screen: str) -> None:
-    orders, page = Orders(memory), visits.page(viewport=SCREENS[screen])
+    orders = Orders(memory)
+    page = visits.page(viewport=SCREENS[screen])
     orders.broken, job = True, orders.order.enqueue()
     memory.drain()
     with served(memory, refresh=3_600) as url:

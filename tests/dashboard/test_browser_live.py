@@ -113,7 +113,8 @@ def test_an_update_never_changes_what_the_focused_control_does(page: Page, shop:
     expect(page.get_by_role("link", name="Oldest first")).to_be_focused()
     older = page.get_by_role("link", name="Older", exact=True)
     older.focus()
-    target, job = older.get_attribute("href"), greet.enqueue("newer")
+    target = older.get_attribute("href")
+    job = greet.enqueue("newer")
     expect(page.locator("#live")).to_have_text("Paused")
     assert older.get_attribute("href") == target
     # A link that the mouse has focused loses the focus instead.

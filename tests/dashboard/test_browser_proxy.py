@@ -24,7 +24,8 @@ def test_an_operator_signs_in_and_enqueues_through_a_proxy(page: Page, memory: R
     @memory.task(name="greet")
     def greet(letter: str, token: str, copies: int) -> None: ...
 
-    login, requests = TokenLogin(), []
+    login = TokenLogin()
+    requests = []
     page.on("response", lambda response: requests.append((response.url, response.status)))
     with (
         serving(standalone(Dashboard(memory, authorize=login, refresh=0.2), prefix)) as inner,

@@ -25,7 +25,8 @@ def refused(page, *now):
 
 @pytest.mark.parametrize("colleague", ["retries", "approves"])
 def test_an_old_form_does_not_approve_a_new_quote(visits, memory, colleague):
-    quotes, paid = iter([100, 900]), []
+    quotes = iter([100, 900])
+    paid = []
 
     @memory.task(name="pay")
     def pay():
@@ -36,7 +37,8 @@ def test_an_old_form_does_not_approve_a_new_quote(visits, memory, colleague):
         if quote == 100:
             job.continue_as_new()
 
-    job, (ada, bob) = pay.enqueue(), (visits.page(), visits.page())
+    job = pay.enqueue()
+    ada, bob = (visits.page(), visits.page())
     memory.drain()
     with served(memory, refresh=3_600) as url:
         for page in (ada, bob):

@@ -89,7 +89,8 @@ def test_retry_is_shown_and_found_by_its_public_name(memory):
     def poll() -> None:
         raise Retry(after=5)
 
-    job, client = poll.enqueue(), client_of(memory)
+    job = poll.enqueue()
+    client = client_of(memory)
     memory.drain()
     for path in ("/failures", f"/jobs/{job.id}"):
         assert "rota.Retry" in text(client.get(path))

@@ -57,7 +57,9 @@ def test_a_job_that_hangs_in_a_socket_call_is_reported_with_its_stack(page: Page
 
 
 def test_a_starved_queue_is_reported_with_its_cause(page: Page, shop: Rota, clock: Clock) -> None:
-    started, may_end, over = threading.Semaphore(0), threading.Semaphore(0), threading.Event()
+    started = threading.Semaphore(0)
+    may_end = threading.Semaphore(0)
+    over = threading.Event()
 
     @shop.task(name="export", queue="exports")
     def export(month: int) -> None:

@@ -53,7 +53,8 @@ def test_a_task_whose_jobs_wait_for_retries_is_named_everywhere(app: Rota) -> No
 
 def test_the_overview_is_green_only_without_failed_jobs(memory: Rota) -> None:
     broken = [True]
-    task, client = flaky(memory, "receipt", broken, retry=False), client_of(memory)
+    task = flaky(memory, "receipt", broken, retry=False)
+    client = client_of(memory)
     job = task.enqueue(0)
     memory.drain()
     broken.clear()
@@ -71,7 +72,8 @@ def test_retry_all_selects_failing_jobs_and_not_snoozed_or_delayed_ones(app: Rot
     def mail(subject: str) -> None:
         raise Snooze(600) if subject == "snoozes" else KeyError(subject)
 
-    retrying, failed = mail.enqueue("receipt"), mail.using(max_attempts=1).enqueue("receipt")
+    retrying = mail.enqueue("receipt")
+    failed = mail.using(max_attempts=1).enqueue("receipt")
     others = mail.enqueue("snoozes"), mail.using(delay="30d").enqueue("trial")
     app.drain()
     client = client_of(app)
@@ -106,7 +108,8 @@ def test_a_retry_revives_the_followers(app: Rota, selected: bool) -> None:
 def test_followers_that_were_left_cancelled_are_reported_and_revived(app: Rota) -> None:
     broken = [True]
     charge, ship = flaky(app, "charge", broken, retry=False), flaky(app, "ship", [])
-    parent, unwanted = charge.enqueue(1), ship.enqueue(2)
+    parent = charge.enqueue(1)
+    unwanted = ship.enqueue(2)
     follower = ship.using(after=parent).enqueue(1)
     unwanted.cancel()
     app.drain()

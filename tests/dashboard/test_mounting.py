@@ -49,7 +49,8 @@ def test_in_flask_every_link_stays_under_the_prefix(shop: Shop) -> None:
     site = Flask(__name__)
     dashboard = Dashboard(shop.app, authorize=lambda _: "operator")
     site.wsgi_app = DispatcherMiddleware(site.wsgi_app, {"/admin/rota": dashboard})
-    client, root = Client(site), "http://localhost/admin/rota/"
+    client = Client(site)
+    root = "http://localhost/admin/rota/"
     assert urljoin(root[:-1], client.get("/admin/rota").location) == root
     links = set()
     for path in (*PAGES, f"/jobs/{shop.held.id}"):
@@ -64,7 +65,8 @@ def test_in_flask_every_link_stays_under_the_prefix(shop: Shop) -> None:
 
 
 def test_links_work_behind_a_proxy_that_terminates_tls_and_strips_a_prefix(shop: Shop) -> None:
-    client, outside = client_of(shop.app, allowed_hosts=["ops.example.com"]), "https://ops.example.com:8443/tools/rota/"
+    client = client_of(shop.app, allowed_hosts=["ops.example.com"])
+    outside = "https://ops.example.com:8443/tools/rota/"
     headers = {"Host": "127.0.0.1:8765", "X-Forwarded-Host": "ops.example.com:8443", "X-Forwarded-Proto": "https"}
     path = f"jobs/{shop.failed[0].id}"
     for _, each in elements(client.get(f"/{path}", headers=headers)):

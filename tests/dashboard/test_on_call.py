@@ -52,7 +52,8 @@ def site(large_store: str) -> Iterator[Site]:
 def test_a_task_that_fails_after_a_deploy_is_diagnosed_and_retried(page: Page, site: Site) -> None:
     receipt = site.declare("receipt", retry=600)
     site.broken.add("receipt")
-    jobs, reminder = receipt.enqueue_many([(order,) for order in range(50)]), receipt.using(delay="30d").enqueue(99)
+    jobs = receipt.enqueue_many([(order,) for order in range(50)])
+    reminder = receipt.using(delay="30d").enqueue(99)
     site.work()
     page.goto(site.url)
     problem = page.locator("#problems p", has_text="receipt is down")

@@ -55,7 +55,8 @@ def test_a_key_with_its_own_size_is_listed_beside_ten_busy_ones(memory: Rota) ->
 
 
 def test_a_confirmation_names_its_store_and_the_switcher_keeps_the_filters(memory: Rota, timed: Rota) -> None:
-    client, job = client_of({"orders": memory, "events": timed}), memory.send("tick")
+    client = client_of({"orders": memory, "events": timed})
+    job = memory.send("tick")
     assert "In the store orders" in text(client.get("/stores/orders/jobs/change?action=delete&scope=all"))
     listing = client.get(f"/stores/orders/jobs?q=4711&state=failed&before={job.id}")
     assert 'stores/events/jobs?q=4711&amp;state=failed"' in listing.text

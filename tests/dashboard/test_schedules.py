@@ -65,7 +65,8 @@ def test_invalid_input_keeps_the_form_and_stores_nothing(app, wrong, message):
 
 
 def test_a_step_that_exceeds_its_field_gets_a_warning(app):
-    client, form = client_of(app), NEW | {"when": "*/90 * * * *"}
+    client = client_of(app)
+    form = NEW | {"when": "*/90 * * * *"}
     for fields in (form | {"preview": "1"}, form):
         assert "use an interval" in text(post(client, "/schedules/edit", fields))
     assert "use an interval" not in text(post(client, "/schedules/edit", KEY | {"when": "@every 90min"}))
@@ -80,7 +81,8 @@ def test_removing_the_key_removes_the_options_that_need_it(app):
 
 def test_an_edit_neither_shows_nor_overwrites_a_secret(app):
     app.tasks["digest"].using(expires=60).save_schedule(Every("1h", name=NAME), 7, "hunter2")
-    client, [before] = client_of(app), app.schedules()
+    client = client_of(app)
+    [before] = app.schedules()
     form = client.get("/schedules/edit", query_string=KEY)
     shown = post(client, "/schedules/edit", form_of(form) | {"priority": "3"})
     [after] = app.schedules()
@@ -113,7 +115,8 @@ def test_the_list_has_a_search_and_pages(app):
 
 def test_a_viewer_changes_nothing(app):
     app.tasks["digest"].save_schedule(Every("1h", name=NAME), 7)
-    client, before = client_of(app, Access("viewer")), app.schedules()
+    client = client_of(app, Access("viewer"))
+    before = app.schedules()
     responses = [post(client, f"/schedules/{action}", KEY | {"when": "@daily"}) for action in ("edit", "pause", "delete")]
     assert {each.status_code for each in (*responses, client.get("/schedules/edit"))} == {403}
     assert app.schedules() == before
@@ -164,7 +167,8 @@ def test_an_unknown_field_is_refused_only_in_a_typed_argument(app: Rota) -> None
     def ship(to: Address, copies: int = 1) -> None: ...
 
     app.named("ship").save_schedule("@daily", to={"gone": 1})
-    client, form = client_of(app), {"task": "ship", "name": "default", "when": "@daily", "args": '{"to": {"flor": 3}}'}
+    client = client_of(app)
+    form = {"task": "ship", "name": "default", "when": "@daily", "args": '{"to": {"flor": 3}}'}
     assert "has no field 'flor'" in text(post(client, "/schedules/edit", form | {"new": "1", "name": "other"}))
     assert "has no field 'flor'" in text(post(client, "/schedules/edit", form))
     assert "Edited schedule" in text(post(client, "/schedules/edit", form | {"args": '{"to": {"gone": 1}, "copies": 2}'}))
@@ -222,7 +226,8 @@ def test_a_paused_schedule_is_previewed_and_stays_paused(app: Rota) -> None:
 
 
 def test_a_start_in_a_repeated_hour_needs_and_keeps_its_offset(app: Rota) -> None:
-    client, form = client_of(app), NEW | {"zone": "Europe/Berlin"}
+    client = client_of(app)
+    form = NEW | {"zone": "Europe/Berlin"}
     assert "skipped or repeated" in text(post(client, "/schedules/edit", form | {"start": "2030-10-27 02:30"}))
     post(client, "/schedules/edit", form | {"start": "2030-10-27 02:30+01:00"})
     assert form_of(client.get("/schedules/edit", query_string=KEY))["start"] == "2030-10-27 02:30:00+01:00"

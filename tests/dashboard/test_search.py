@@ -37,14 +37,16 @@ def apps(memory: Rota) -> Iterator[dict[str, Rota]]:
 def test_an_unmatched_term_is_named_and_a_looser_search_finds_the_job(
     memory: Rota, query: str, unmatched: str, offer: str
 ) -> None:
-    client, job = client_of(memory), memory.send("ship", order=48214)
+    client = client_of(memory)
+    job = memory.send("ship", order=48214)
     response = client.get("/jobs", query_string={"q": query})
     assert f"No job matches {unmatched}." in text(response)
     assert listed(follow(client, response, offer)) == [job.id]
 
 
 def test_terms_that_match_different_jobs_are_not_called_unmatched(memory: Rota) -> None:
-    client, jobs = client_of(memory), [memory.send("greet", name) for name in ("Ada", "Grace")]
+    client = client_of(memory)
+    jobs = [memory.send("greet", name) for name in ("Ada", "Grace")]
     response = client.get("/jobs?q=Ada+Grace")
     assert "no job matches all of them" in text(response)
     assert listed(follow(client, response, "Ada")) == [jobs[0].id]
@@ -60,7 +62,8 @@ def test_the_advice_is_the_same_for_a_right_and_a_wrong_secret(apps: dict[str, R
 
 
 def test_the_top_box_has_no_filters_and_the_list_has_its_own(memory: Rota) -> None:
-    client, job = client_of(memory), memory.send("ship", order=48214)
+    client = client_of(memory)
+    job = memory.send("ship", order=48214)
     response = client.get("/jobs?state=failed&q=48214")
     boxes = [each for _, each in elements(response) if each.get("name") == "q"]
     assert [(each["value"], each.get("form")) for each in boxes] == [("48214", None)] * 2

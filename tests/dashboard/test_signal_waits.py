@@ -111,7 +111,8 @@ def test_waits_are_found_behind_many_scheduled_jobs(office, clock, monkeypatch):
     clock.forward(1)
     [forever] = waiting(office, clock, "approval")
     office.tasks["ask"].using(delay="1d").enqueue_many([("x",)] * 9)
-    read, is_bounded = read_waits(office.store), "redis" in type(office.store).__module__
+    read = read_waits(office.store)
+    is_bounded = "redis" in type(office.store).__module__
     assert ([wait.job for wait in read.waits], read.cut_off) == ([timed.id, forever.id], is_bounded)
     assert [wait.job for wait in office.signal_waits(limit=1)] == [timed.id]
     assert listed(client_of(office).get("/jobs?signal=late")) == [timed.id]

@@ -42,7 +42,8 @@ def add_worker(app, **fields):
 
 
 def test_every_changing_route_refuses_a_stale_form(memory):
-    shop, client = fill(memory), client_of(memory)
+    shop = fill(memory)
+    client = client_of(memory)
     flow = memory.task(name="flow", queue="flows")(lambda: current_job().receive("approval", bool)).enqueue()
     memory.drain(["flows"])
     add_worker(memory)
@@ -119,21 +120,24 @@ def test_a_typed_key_needs_no_confirmation_unless_it_has_changed(memory):
 
 
 def test_a_signal_does_not_approve_arguments_that_were_replaced(memory):
-    pay, client = memory.task(name="pay")(lambda amount: None).using(key="order", replace=True), client_of(memory)
+    pay = memory.task(name="pay")(lambda amount: None).using(key="order", replace=True)
+    client = client_of(memory)
     form = form_of(client.get(f"/jobs/signal?id={pay.enqueue(100).id}&name=approval"))
     pay.enqueue(900)
     assert "amount=900" in text(post(client, "/jobs/signal", form | {"value": "true"})).partition("Nothing was changed")[2]
 
 
 def test_an_old_edit_does_not_replace_a_new_run_time(memory):
-    job, client = memory.task(name="greet")(lambda: None).using(delay="1h").enqueue(), client_of(memory)
+    job = memory.task(name="greet")(lambda: None).using(delay="1h").enqueue()
+    client = client_of(memory)
     page = client.get(f"/jobs/change?action=edit&id={job.id}")
     submit(client, page, new_run_at="2099-01-01T09:00")
     assert submit(client, page, new_run_at="2098-01-01T09:00").status_code == 409
 
 
 def test_a_job_that_has_had_an_attempt_is_cancelled_without_a_further_click(memory):
-    job, client = memory.task(name="flaky", retry=60)(lambda: 1 / 0).enqueue(), client_of(memory)
+    job = memory.task(name="flaky", retry=60)(lambda: 1 / 0).enqueue()
+    client = client_of(memory)
     page = client.get(f"/jobs/{job.id}")
     memory.drain()
     assert "Cancelled 1 job." in text(submit(client, page, action="cancel"))
@@ -145,7 +149,9 @@ def test_a_pause_and_its_audit_record_name_one_author(memory):
 
 
 def test_a_request_or_an_edit_that_changes_nothing_is_not_reported_or_audited_as_a_change(memory):
-    client, job, worker = client_of(memory), memory.send("greet"), add_worker(memory, name="old", queues=[])
+    client = client_of(memory)
+    job = memory.send("greet")
+    worker = add_worker(memory, name="old", queues=[])
     assert "worker old is already stopping" in text(post(client, "/workers/quiet", {"worker": worker.id}))
     page = client.get(f"/jobs/change?action=edit&id={job.id}")
     assert "these are the current values" in text(submit(client, page, new_queue="default", new_priority="0"))
@@ -154,7 +160,8 @@ def test_a_request_or_an_edit_that_changes_nothing_is_not_reported_or_audited_as
 
 def test_a_change_that_is_sent_again_after_an_outage_counts_the_jobs_before_it(memory, monkeypatch):
     memory.task(name="tick")(lambda: None).enqueue_many([()] * 700)
-    client, change = client_of(memory), admin_jobs.change
+    client = client_of(memory)
+    change = admin_jobs.change
 
     def fail(*args, **options):
         monkeypatch.setattr(admin_jobs, "change", change)
@@ -168,8 +175,10 @@ def test_a_change_that_is_sent_again_after_an_outage_counts_the_jobs_before_it(m
 
 
 def test_a_retry_names_the_cause_of_each_job_that_it_left(memory):
-    task, client = memory.task(name="sync")(lambda: None), client_of(memory)
-    blocked, gone = task.using(key="one").enqueue(), task.enqueue()
+    task = memory.task(name="sync")(lambda: None)
+    client = client_of(memory)
+    blocked = task.using(key="one").enqueue()
+    gone = task.enqueue()
     blocked.cancel(), gone.cancel()
     page = client.get("/jobs/change", query_string={"action": "retry", "id": [blocked.id, gone.id]})
     task.using(key="one").enqueue()

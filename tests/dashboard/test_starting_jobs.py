@@ -13,10 +13,12 @@ pytestmark = pytest.mark.slow
 def test_a_job_is_starting_until_it_must_have_started() -> None:
     clock = Clock()
     with Rota("memory://", clock=clock) as app:
-        job, now = app.named("report").enqueue(), app.now()
+        job = app.named("report").enqueue()
+        now = app.now()
         assert now is not None
         claim(app.store, join(app.store, now), now=now)
-        client, pages = client_of(app), ("/jobs?state=running", f"/jobs/{job.id}")
+        client = client_of(app)
+        pages = ("/jobs?state=running", f"/jobs/{job.id}")
         assert ["starting" in client.get(page).text for page in pages] == [True, True]
         clock.move(2)
         assert ["starting" in client.get(page).text for page in pages] == [False, False]

@@ -16,7 +16,8 @@ def orders(memory: Rota) -> Orders:
 
 
 def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders) -> None:
-    job, client = orders.order.enqueue(), client_of(orders.app)
+    job = orders.order.enqueue()
+    client = client_of(orders.app)
     orders.app.drain()
     assert 'Expects Approval as {"ok": bool, "note"?: str}' in text(client.get(f"/jobs/signal?id={job.id}&json=1"))
     form = {"id": job.id, "name": "approval", "value": '"<b>"'}
@@ -29,7 +30,8 @@ def test_a_signal_that_does_not_fit_is_refused_unless_forced(orders: Orders) -> 
 
 
 def test_an_unknown_signal_is_sent_with_a_warning(orders: Orders) -> None:
-    job, client = orders.order.enqueue(), client_of(orders.app)
+    job = orders.order.enqueue()
+    client = client_of(orders.app)
     orders.app.drain()
     assert "Name: approval" in text(follow(client, client.get(f"/jobs/{job.id}"), "Send a signal"))
     assert "did you mean 'approval'?" in text(post(client, "/jobs/signal", {"id": job.id, "name": "aproval"}))
@@ -44,7 +46,8 @@ def test_an_old_warning_is_shown_first_and_as_text(orders: Orders) -> None:
 
 
 def test_a_signal_is_kept_for_the_retry_of_a_cancelled_job(orders: Orders) -> None:
-    job, client = orders.order.enqueue(), client_of(orders.app)
+    job = orders.order.enqueue()
+    client = client_of(orders.app)
     orders.app.drain()
     job.cancel()
     assert "Keep it for the job's retry" in text(client.get(f"/jobs/{job.id}"))
@@ -56,7 +59,8 @@ def test_a_signal_is_kept_for_the_retry_of_a_cancelled_job(orders: Orders) -> No
 
 
 def test_a_stale_confirmation_retries_nothing(orders: Orders) -> None:
-    job, client = orders.order.enqueue(), client_of(orders.app)
+    job = orders.order.enqueue()
+    client = client_of(orders.app)
     orders.app.drain()
     page = follow(client, client.get(f"/jobs/{job.id}"), "Retry from here")
     form = {each["name"]: each["value"] for _, each in elements(page) if each.get("type") == "hidden"}
@@ -69,7 +73,8 @@ def test_a_stale_confirmation_retries_nothing(orders: Orders) -> None:
 
 
 def test_edited_arguments_are_retried_from_a_step(orders: Orders) -> None:
-    job, client = orders.failed(), client_of(orders.app)
+    job = orders.failed()
+    client = client_of(orders.app)
     assert "and all later steps again: charge labels approval <b>ship" in text(client.get(f"/jobs/arguments?id={job.id}"))
     form = {"id": job.id, "arg-address": "Oslo", "steps": "from", "from_step": "<b>ship"}
     post(client, "/jobs/arguments", form)
@@ -79,7 +84,8 @@ def test_edited_arguments_are_retried_from_a_step(orders: Orders) -> None:
 
 @pytest.mark.parametrize("path", ["from-step", "arguments"])
 def test_a_retry_from_a_step_offers_to_keep_signals(orders: Orders, path: str) -> None:
-    job, client = orders.failed(), client_of(orders.app)
+    job = orders.failed()
+    client = client_of(orders.app)
     page = client.get(f"/jobs/{path}?id={job.id}&step=labels")
     assert "keep the signals" in text(page).lower()
     form = {each["name"]: each["value"] for _, each in elements(page) if each.get("type") in ("hidden", "checkbox")}
@@ -89,7 +95,8 @@ def test_a_retry_from_a_step_offers_to_keep_signals(orders: Orders, path: str) -
 
 
 def test_a_viewer_gets_no_buttons(orders: Orders) -> None:
-    job, viewer = orders.order.enqueue(), client_of(orders.app, "viewer")
+    job = orders.order.enqueue()
+    viewer = client_of(orders.app, "viewer")
     orders.app.drain()
     page = text(viewer.get(f"/jobs/{job.id}"))
     assert ("Signal of type Approval" in page, "Retry from here" in page, "Send" in page) == (True, False, False)
@@ -98,6 +105,7 @@ def test_a_viewer_gets_no_buttons(orders: Orders) -> None:
 
 
 def test_the_page_of_a_job_that_raised_a_saved_error_offers_the_retry_from_that_step(memory: Rota) -> None:
-    job, client = Imports(memory).failed(), client_of(memory)
+    job = Imports(memory).failed()
+    client = client_of(memory)
     confirmation = follow(client, client.get(f"/jobs/{job.id}"), "Retry from “embed”")
     assert "its 3 jobs again" in text(confirmation)

@@ -76,7 +76,8 @@ def test_an_action_is_guarded_and_changes_and_audits_only_its_store(apps, caplog
 
 
 def test_a_search_by_id_asks_all_stores(apps):
-    client, job = client_of(apps), apps["events"].send("count")
+    client = client_of(apps)
+    job = apps["events"].send("count")
     for path in ("/jobs?q=", "/jobs/", "/stores/orders/jobs?q=", "/stores/lost/jobs?q=", "/stores/events/jobs?q="):
         assert urljoin(path, client.get(path + job.id).location) == f"/stores/events/jobs/{job.id}"
     for path in ("/jobs", "/stores/orders/jobs"):

@@ -62,13 +62,15 @@ def stored(job: Job[Any]) -> Any:
 def test_text_is_delivered_as_it_is_typed(memory: Rota, name: str, typed: str, value: Any) -> None:
     client = client_of(declare(memory))
     post(client, "/jobs/new", {"task": "ship", f"arg-{name}": typed})
-    [enqueued], edited = memory.jobs(), cancelled(memory.tasks["ship"].enqueue(**{name: "old"}))
+    [enqueued] = memory.jobs()
+    edited = cancelled(memory.tasks["ship"].enqueue(**{name: "old"}))
     edit(client, edited, **{name: typed})
     assert stored(enqueued) == stored(edited) == {name: value}
 
 
 def test_unannotated_text_stays_text_unless_it_is_read_as_json(memory: Rota) -> None:
-    job, client = failed(memory, zip="1O115", copies="2", pin_secret="1", floor=1, raw="a\r\nb"), client_of(memory)
+    job = failed(memory, zip="1O115", copies="2", pin_secret="1", floor=1, raw="a\r\nb")
+    client = client_of(memory)
     form = form_of(client.get(f"/jobs/arguments?id={job.id}"))
     typed = {"arg-zip": "10115", "json-copies": "1", "arg-pin_secret": "7", "arg-floor": "3"}
     post(client, "/jobs/arguments", form | typed | {"arg-raw": form["arg-raw"].replace("b", "c")})
@@ -91,13 +93,15 @@ def test_a_form_lists_the_values_of_an_enum_and_the_fields_of_a_class(memory: Ro
 
 
 def test_invalid_json_is_reported_as_invalid_json(memory: Rota) -> None:
-    job, client = failed(declare(memory), extra={"a": 1}), client_of(memory)
+    job = failed(declare(memory), extra={"a": 1})
+    client = client_of(memory)
     assert "is not valid JSON" in text(edit(client, job, extra='{"a": 2'))
     assert "is not valid JSON" in text(post(client, "/jobs/new", {"task": "ship", "arg-to": "{'street': 'x'}"}))
 
 
 def test_a_queue_cannot_have_the_name_of_all_queues(memory: Rota) -> None:
-    job, client = declare(memory).tasks["ship"].enqueue(), client_of(memory)
+    job = declare(memory).tasks["ship"].enqueue()
+    client = client_of(memory)
     for path, form in (
         ("/jobs/new", {"task": "ship", "queue": "*"}),
         ("/jobs/change", {"action": "edit", "id": job.id, "new_queue": "*"}),
@@ -126,7 +130,8 @@ def test_a_form_is_kept_if_the_store_is_down(tmp_path: Path, root: str, path: st
 
 def test_a_form_is_kept_if_its_job_is_too_large(monkeypatch: pytest.MonkeyPatch) -> None:
     with Rota("memory://", max_payload=2_000) as app:
-        client, form = client_of(declare(app)), {"task": "ship", "arg-note": "語" * 70_000}
+        client = client_of(declare(app))
+        form = {"task": "ship", "arg-note": "語" * 70_000}
         page = post(client, "/jobs/new", form)
         assert (page.status_code, form_of(page)["arg-note"]) == (400, form["arg-note"])
         monkeypatch.setattr(security, "MAX_FORM_SIZE", 1_000)

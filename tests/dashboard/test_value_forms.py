@@ -53,7 +53,8 @@ def hidden(response):
 )
 @pytest.mark.parametrize(("method", "path"), [("receive", "/jobs/signal"), ("receive_next", "/jobs/post")])
 def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, value, method, path):
-    got, client = [], client_of(memory)
+    got = []
+    client = client_of(memory)
     job = memory.task(name="ask")(lambda: got.append(getattr(current_job(), method)("answer", kind))).enqueue()
     memory.drain()
     form = client.get(f"{path}?id={job.id}")
@@ -81,7 +82,8 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
     ],
 )
 def test_the_enqueue_and_signal_forms_read_a_value_alike(memory, kind, typed, expected):
-    got, client = [], client_of(memory)
+    got = []
+    client = client_of(memory)
 
     def take(value):
         got.append(value)
@@ -104,17 +106,16 @@ def test_the_enqueue_and_signal_forms_read_a_value_alike(memory, kind, typed, ex
 
 
 def test_an_empty_required_field_of_a_class_is_named(memory):
-    job, client = memory.task(name="ask")(lambda: current_job().receive("answer", Review)).enqueue(), client_of(memory)
+    job = memory.task(name="ask")(lambda: current_job().receive("answer", Review)).enqueue()
+    client = client_of(memory)
     memory.drain()
     form = hidden(client.get(f"/jobs/signal?id={job.id}")) | {"value.approved": "", "text.by": "ada"}
     assert "required field approved is empty" in text(post(client, "/jobs/signal", form))
 
 
 def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):
-    client, ask = (
-        client_of(memory),
-        memory.task(name="ask")(lambda at: current_job().receive("answer", datetime if at else Level)),
-    )
+    client = client_of(memory)
+    ask = memory.task(name="ask")(lambda at: current_job().receive("answer", datetime if at else Level))
     level, moment = ask.enqueue(False), ask.enqueue(True)
     memory.drain()
     assert "LOW HIGH" in text(client.get(f"/jobs/signal?id={level.id}"))
@@ -123,7 +124,8 @@ def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):
 
 
 def test_each_name_of_wait_any_is_offered_and_the_job_has_one_label(memory):
-    job, client = memory.task(name="cart")(lambda: current_job().wait_any("item", "checkout")).enqueue(), client_of(memory)
+    job = memory.task(name="cart")(lambda: current_job().wait_any("item", "checkout")).enqueue()
+    client = client_of(memory)
     memory.drain()
     page = client.get(f"/jobs/{job.id}")
     for name in ("item", "checkout"):

@@ -20,7 +20,8 @@ def nodes(response: TestResponse) -> list[str]:
 
 
 def test_wide_fan_outs_are_collapsed(memory: Rota) -> None:
-    flow, client = Flow(memory), client_of(memory)
+    flow = Flow(memory)
+    client = client_of(memory)
     root = flow.square.enqueue(1)
     parts = flow.square.using(after=root).enqueue_many([(n,) for n in range(140)])
     memory.drain()
@@ -40,7 +41,8 @@ def test_wide_fan_outs_are_collapsed(memory: Rota) -> None:
 
 
 def test_a_long_chain_is_cut_and_a_deleted_parent_keeps_its_outcome(memory: Rota) -> None:
-    flow, client = Flow(memory), client_of(memory)
+    flow = Flow(memory)
+    client = client_of(memory)
     first = flow.square.enqueue(1)
     memory.drain()
     chain = [flow.square.enqueue(first.output)]
@@ -73,7 +75,8 @@ def test_the_failed_attempts_of_a_step_are_shown(memory: Rota) -> None:
 
 
 def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
-    flow, client = Flow(memory), client_of(memory)
+    flow = Flow(memory)
+    client = client_of(memory)
     flow.broken = {2}
     root = flow.square.enqueue(2)
     last = flow.square.enqueue(flow.square.enqueue(root.output).output)
@@ -89,7 +92,8 @@ def test_a_job_is_retried_with_its_followers(memory: Rota) -> None:
 
 @pytest.mark.parametrize("scope", ["all", "selected"])
 def test_a_retry_keeps_a_sequence_in_order_and_reports_cancelled_followers(memory: Rota, scope: str) -> None:
-    flow, client = Flow(memory), client_of(memory)
+    flow = Flow(memory)
+    client = client_of(memory)
     flow.broken = {1, 2, 3}
     jobs = flow.square.using(sequence="s").enqueue_many([(1,), (2,), (3,)])
     flow.total.enqueue(outputs(jobs))

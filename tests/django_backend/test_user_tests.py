@@ -48,7 +48,8 @@ def project(request: pytest.FixtureRequest, tmp_path: Path) -> Iterator[Project]
                 assert admin.execute("select datname from pg_database where datname like 'test%'").fetchall() == []
         return
     extra = {"TEST": {"NAME": str(tmp_path / "test.db")}} if kind == "sqlite-file" else {}
-    url, settings = f"sqlite:///{tmp_path}/real.db", {"DATABASES": {"default": sqlite(tmp_path, **extra)}}
+    url = f"sqlite:///{tmp_path}/real.db"
+    settings = {"DATABASES": {"default": sqlite(tmp_path, **extra)}}
     if kind in ("redis-url", "redis-app"):
         url = request.getfixturevalue("redis_server").url(prefix=tmp_path.name[-20:].replace("_", "-"))
         settings["TASKS"] = backend(url=url) if kind == "redis-url" else backend(app="bakery.jobs.app")

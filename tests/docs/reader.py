@@ -139,7 +139,8 @@ def reading(folder: Path, environment: dict[str, str]) -> Iterator[Reader]:
 
 def find(shown: list[str], printed: list[str]) -> int:
     """Return how many of the printed lines it takes to find all the shown ones, in order."""
-    lines, count = enumerate(printed, 1), 0
+    lines = enumerate(printed, 1)
+    count = 0
     for line in filter(None, shown):
         pattern = ".*".join(map(re.escape, _plain(line).split("...")))
         count = next((number for number, candidate in lines if re.fullmatch(pattern, _plain(candidate))), 0)

@@ -48,7 +48,8 @@ def test_the_readmes_queue_runs_as_written(tmp_path: Path) -> None:
         process = subprocess.Popen(command, cwd=tmp_path, env=environment, stdout=to, stderr=subprocess.DEVNULL)
     try:
         subprocess.run([sys.executable, "-c", enqueue], cwd=tmp_path, env=environment, check=True, timeout=SOON)
-        end, pause = monotonic() + SOON, Event()
+        end = monotonic() + SOON
+        pause = Event()
         while expected_line not in output.read_text().splitlines():
             assert process.poll() is None, "the worker ended"
             assert monotonic() < end, "the job did not run"
@@ -167,7 +168,8 @@ def _work(url: str, **options: str) -> None:
         assert [str(event) for event in app.drain()] == ["ran greet"]
         assert job.refresh().status is State.SUCCEEDED
         many = greet.enqueue_many([("Cy",)] * 1_100)
-        long, bad = greet.enqueue("Dan" * 500), greet.using(max_attempts=1).enqueue("nobody")
+        long = greet.enqueue("Dan" * 500)
+        bad = greet.using(max_attempts=1).enqueue("nobody")
         many[0].edit(priority=1)
         app.set_limit("concurrency of greet", 3)
         app.pause("reports")

@@ -40,7 +40,8 @@ def root(tmp_path: Path) -> Path:
 def save(root: Path, name: str, samples: Samples, when: str = "2030-01-01", *troubles: str) -> str:
     """Save a section, and return the benchmarks page."""
     (section,) = (section for section in SECTIONS if name in section.names)
-    results, facts = Results(samples), {"when": when, "machine": "2 cores", "versions": "rota 1.0"}
+    results = Results(samples)
+    facts = {"when": when, "machine": "2 cores", "versions": "rota 1.0"}
     pages.save(section, report.render_section(section, results, facts, list(troubles)), results, facts, root)
     return (root / "bench" / "RESULTS.md").read_text("utf-8").replace(report.TIMES, "x")
 

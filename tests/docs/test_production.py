@@ -202,7 +202,8 @@ class Deployment:
         self.database_url = server.url(user, port=str(self.database_port))
 
     def _start(self, service: dict[str, Any]) -> subprocess.Popen[bytes]:
-        command, environment = service["command"], self.variables | self._environment(service)
+        command = service["command"]
+        environment = self.variables | self._environment(service)
         assert "@db:5432/" in environment["ROTA_URL"]
         environment["ROTA_URL"] = environment["ROTA_URL"].replace("@db:5432/", f"@127.0.0.1:{self.database_port}/")
         for mapping in service.get("ports", []):

@@ -89,7 +89,8 @@ def test_an_ending_loop_cancels_the_hook_and_does_not_wait_for_its_sync_task(mem
         await worker.astart()
         await asyncio.to_thread(started.wait, PATIENCE)
 
-    job, worker = plain.enqueue(), memory.beside()
+    job = plain.enqueue()
+    worker = memory.beside()
     try:
         asyncio.run(main())
         finish.set()

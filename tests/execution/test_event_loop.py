@@ -223,7 +223,8 @@ def test_a_worker_outlives_the_loop_that_started_it(memory: Rota) -> None:
         await worker.astart()
         await asyncio.to_thread(eventually, lambda: attempts)
 
-    job, worker = interrupted.enqueue(), memory.beside()
+    job = interrupted.enqueue()
+    worker = memory.beside()
     asyncio.run(main())
     try:
         assert job.wait(60).status is State.SUCCEEDED

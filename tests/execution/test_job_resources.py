@@ -133,7 +133,9 @@ def test_resources_close_in_reverse_and_a_failed_commit_rolls_back_the_rest(memo
 
 
 def test_concurrent_coroutines_of_a_job_share_a_resource_and_other_jobs_have_their_own(memory):
-    events, values, barrier = [], [], asyncio.Barrier(2)
+    events = []
+    values = []
+    barrier = asyncio.Barrier(2)
     db = tracked(memory, events, is_async=True)
 
     @memory.task
@@ -193,7 +195,8 @@ def test_a_coroutine_that_times_out_rolls_back(memory):
 
 
 def test_a_thread_that_returns_after_its_timeout_commits_nothing(memory, start_timeout):
-    events, go = [], threading.Event()
+    events = []
+    go = threading.Event()
     db = tracked(memory, events)
     job = using(memory, db, lambda: (start_timeout(), go.wait(PATIENCE)), is_async=False, timeout=0.2).enqueue()
     with memory.beside():
@@ -232,7 +235,8 @@ def test_an_override_replaces_a_per_job_resource(memory, is_async):
 
 
 def test_an_eager_job_inside_another_jobs_step_has_its_own_resource():
-    app, events = Rota(eager=True), []
+    app = Rota(eager=True)
+    events = []
     db = tracked(app, events)
     inner = using(app, db, is_async=False)
     app.task(name="outer")(lambda: current_job().step("s", lambda: db.get() and inner.enqueue().id)).enqueue()
@@ -267,14 +271,16 @@ def test_a_hook_after_the_job_has_its_own_resource(memory, is_async):
 
 
 def test_a_blueprint_can_declare_a_per_job_resource(memory):
-    blueprint, events = Blueprint(), []
+    blueprint = Blueprint()
+    events = []
     task = using(blueprint, tracked(blueprint, events), is_async=False)
     memory.include(blueprint)
     assert (work(memory, task), events) == ("succeeded", ["open db", "commit db"])
 
 
 def test_misuse_of_a_per_job_resource_gets_a_clear_error(memory):
-    db, scopes = tracked(memory, [], is_async=True), []
+    db = tracked(memory, [], is_async=True)
+    scopes = []
     plain, awaited = sync_and_async_tasks(memory, db.get, max_attempts=1)
     assert "is async: make the task, step or hook an async function, and write `await" in work(memory, plain)
     assert "is async: write `await" in work(memory, awaited)
@@ -295,7 +301,8 @@ def test_misuse_of_a_per_job_resource_gets_a_clear_error(memory):
 @both
 @pytest.mark.parametrize("fails", [False, True])
 def test_wrap_jobs_takes_an_async_context(memory, is_async, fails):
-    session, seen = ContextVar("session"), []
+    session = ContextVar("session")
+    seen = []
 
     @asynccontextmanager
     async def transaction():

@@ -53,7 +53,8 @@ def test_a_worker_opens_the_resources_of_its_queues(memory, start, options, open
 
 
 def test_drain_and_eager_mode_open_the_resources_of_their_queues(memory):
-    events, tasks = [], Blueprint()
+    events = []
+    tasks = Blueprint()
     noting(tasks, events, "model", queues=["gpu"])
     memory.include(tasks)
     task = memory.task(name="t")(lambda: None)
@@ -126,7 +127,9 @@ def test_a_resource_of_all_workers_opens_the_queue_resource_that_it_uses(memory)
 
 
 def test_other_async_jobs_run_while_a_resource_opens_and_a_cancelled_job_does_not_abort_it(memory, start_timeout):
-    loading, loaded, opened = threading.Event(), threading.Event(), []
+    loading = threading.Event()
+    loaded = threading.Event()
+    opened = []
 
     @memory.resource(queues=["gpu"])
     def model():
@@ -162,7 +165,8 @@ def test_embedded_workers_share_a_queue_resource(memory):
 
 @pytest.mark.parametrize("is_async", [False, True])
 def test_an_error_while_opening_fails_the_attempt_and_the_next_attempt_tries_again(memory, is_async):
-    errors, failures = [OSError("no such device")], []
+    errors = [OSError("no such device")]
+    failures = []
 
     def model():
         if errors:

@@ -132,7 +132,8 @@ def test_a_jobs_timeout_replaces_its_tasks_and_leaves_its_context_intact(store_u
             return tenant.get() + current_job().metadata["release"]
 
         tenant.set("a")
-        longer, shorter = wait.using(timeout=60).enqueue(0.05), app.named(wait.name).using(timeout="5ms").enqueue(600)
+        longer = wait.using(timeout=60).enqueue(0.05)
+        shorter = app.named(wait.name).using(timeout="5ms").enqueue(600)
         with working(app):
             assert longer.wait(60).result() == "a2"
             assert "timed out after 0.005 s" in shorter.wait(60).reason

@@ -36,7 +36,8 @@ def test_each_side_effect_happens_once_across_a_kill_and_a_reload(page, tmp_path
     worker = ("rota", "worker", "--app", "examples.approval.tasks:app")
     with Rota(url) as app, socket.create_server(("127.0.0.1", 0)) as listener, ExitStack() as processes:
         app.migrate()
-        site, fd = f"http://127.0.0.1:{listener.getsockname()[1]}", listener.fileno()
+        site = f"http://127.0.0.1:{listener.getsockname()[1]}"
+        fd = listener.fileno()
         server = ("uvicorn", "examples.approval.web:web", "--fd", str(fd))
         processes.enter_context(running(*server, environment=environment, pass_fds=[fd]))
         with running(*worker, environment=environment | {"WORD_DELAY": "600"}):

@@ -128,7 +128,8 @@ class Bank:
 
     def freeze(self, victims: Sequence[Program], ids: Sequence[str] = ()) -> None:
         """Freeze workers until their leases have expired, and another worker has done these jobs."""
-        store, pids = self.app.store, [worker.pid for worker in victims]
+        store = self.app.store
+        pids = [worker.pid for worker in victims]
         for worker in victims:
             self.fleet.freeze(worker)
         frozen = {row.id for row in store.workers() if row.pid in pids}
@@ -157,7 +158,8 @@ class Bank:
         self.end(list(self.workers), "deploy")
         with transaction(self.data_url) as own:
             rows = Counter(name for (name,) in own.execute("select name from entries").fetchall())
-        done, violations = set(), []
+        done = set()
+        violations = []
         for entry, job in self.jobs.items():
             if job.refresh().status is State.SUCCEEDED:
                 done.add(entry)

@@ -47,7 +47,8 @@ def test_redis_loses_one_of_two_concurrent_steps() -> None:
 
 @pytest.mark.parametrize("within", [False, True], ids=["step", "step_within"])
 def test_a_standby_of_postgres_lacks_a_step(disposable_postgres: PostgresServer, within: bool) -> None:
-    standby, seats = PostgresServer(disposable_postgres), count(1)
+    standby = PostgresServer(disposable_postgres)
+    seats = count(1)
     url = disposable_postgres.url(host=f"{disposable_postgres.directory},{standby.directory}")
 
     def reserve() -> int:

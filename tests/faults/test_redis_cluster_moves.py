@@ -81,7 +81,8 @@ class Load:
 
     def flows(self) -> None:
         """Wait until more jobs have been accepted and have run."""
-        accepted, started = len(self.accepted), starts(self.execution_log)
+        accepted = len(self.accepted)
+        started = starts(self.execution_log)
         eventually(lambda: len(self.accepted) > accepted + 50 and starts(self.execution_log) > started + 50)
 
 
@@ -140,7 +141,8 @@ def test_a_migration_that_outlasts_the_leases_neither_loses_nor_repeats_nor_refu
 def test_an_atomic_migration_neither_loses_nor_repeats_nor_refuses_a_job(
     cluster: RedisCluster, prefix: str, app: Rota, fleet: Fleet
 ) -> None:
-    source, target = cluster.shard(prefix)[0], cluster.other_primary(prefix)
+    source = cluster.shard(prefix)[0]
+    target = cluster.other_primary(prefix)
     slot = ask(source, "CLUSTER", "KEYSLOT", prefix)
     with loaded(app, fleet) as load:
         ask(source, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", ask(target, "CLUSTER", "MYID"))
@@ -229,7 +231,8 @@ def test_a_job_is_not_delivered_to_a_worker_that_listens_on_another_node(
             channel.wait(0, wakeup, ClaimRequest(worker, ("default",), 1))  # makes an offer
         eventually(lambda: not primary.info("clients")["pubsub_clients"])
         with replica.client(protocol=2, decode_responses=False) as client:
-            listener, name = client.connection_pool.get_connection(), f"{{{prefix}}}:ring:{worker}"
+            listener = client.connection_pool.get_connection()
+            name = f"{{{prefix}}}:ring:{worker}"
             listener.send_command(subscribe, name)
             listener.read_response()
             [job] = store.insert([new()], now=NOW)

@@ -85,7 +85,8 @@ def test_no_kind_of_fault_under_load_loses_or_repeats_a_job(
     app: Rota, fleet: Fleet, disposable_redis: RedisServer, execution_log: Path, tmp_path: Path
 ) -> None:
     """With every write on disk before it is answered, as the server is set up here."""
-    go, ids = tmp_path / "go", list[str]()
+    go = tmp_path / "go"
+    ids = list[str]()
     long = app.named("until").enqueue(str(go))
     workers = [fleet.worker(lease=30, concurrency=5) for _ in range(2)]
     for harm in HARMS:

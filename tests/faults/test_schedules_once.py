@@ -54,8 +54,11 @@ def test_saves_pauses_deletes_and_kills_give_one_job_for_each_run(app: Rota, fle
 
     workers = [fleet.worker() for _ in range(2)]
     eventually(lambda: len(app.workers()) == 2)
-    rng, start, quick = random.Random(), to_datetime(now() - 2 * SECOND), app.named("quick")
-    steady, changing = [f"steady {n}" for n in range(10)], [f"changing {n}" for n in range(10)]
+    rng = random.Random()
+    start = to_datetime(now() - 2 * SECOND)
+    quick = app.named("quick")
+    steady = [f"steady {n}" for n in range(10)]
+    changing = [f"changing {n}" for n in range(10)]
     for name in steady + changing:
         quick.save_schedule(Every(1, start=start, name=name))
     stopped: dict[str, int] = {}

@@ -56,7 +56,8 @@ def test_a_double_click_stores_an_entry_once(any_site: Site) -> None:
 
 @pytest.mark.parametrize("end", ["sign-out", "expiry"])
 def test_a_draft_is_shown_only_in_its_browser_and_not_for_ever(any_site: Site, end: str) -> None:
-    elsewhere, ada = any_site.ada(), any_site.visitor()
+    elsewhere = any_site.ada()
+    ada = any_site.visitor()
     ada.client.post("/", data={"text": "Un\0sent"})
     assert "Unsent" in shown(ada.send("/sign-in", **ADA))
     assert "Unsent" not in elsewhere.see("/")
@@ -75,7 +76,8 @@ def test_an_entry_that_is_sent_too_often_is_shown_with_the_refusal(make_site: Ma
 
 
 def test_a_reset_link_signs_out_no_other_account(site: Site) -> None:
-    ada, bo = site.ada(), ADA | {"email": "bo@example.org"}
+    ada = site.ada()
+    bo = ADA | {"email": "bo@example.org"}
     site.visitor().send("/sign-up", **bo)
     ada.send("/resets", email=bo["email"])
     assert "Sign in with it" in shown(ada.send(path_in(site.letter(), "resets"), password=NEW))
@@ -90,7 +92,8 @@ def test_signing_out_ends_the_session(site: Site) -> None:
 
 
 def test_a_copied_cookie_is_invalid_after_its_owner_signs_out(site: Site) -> None:
-    ada, thief = site.ada(), site.visitor()
+    ada = site.ada()
+    thief = site.visitor()
     name = ada.client.application.config["SESSION_COOKIE_NAME"]
     copied = ada.client.get_cookie(name)
     assert copied is not None

@@ -27,7 +27,8 @@ async def by_cookie(request):
 
 def test_a_cookie_reads_but_changes_nothing():
     with Rota("memory://") as app:
-        job, api = app.send("mail"), Api(app, authorize=by_cookie)
+        job = app.send("mail")
+        api = Api(app, authorize=by_cookie)
 
         async def behind_a_login(scope, receive, send):
             await api(scope | {"user": "ada"}, receive, send)
@@ -46,7 +47,8 @@ def test_a_cookie_reads_but_changes_nothing():
 )
 def test_an_identity_from_middleware_authorizes_a_change_only_without_a_cookie(find):
     with Rota("memory://") as app:
-        job, api = app.send("mail"), Api(app, authorize=lambda request: Grant(find(request)))
+        job = app.send("mail")
+        api = Api(app, authorize=lambda request: Grant(find(request)))
 
         async def behind_middleware(scope, receive, send):
             await api(scope | {"state": {"client": "ada"}, "client_name": "ada", "user": "ada"}, receive, send)
@@ -78,7 +80,8 @@ def test_authorize_cannot_read_a_body_that_is_too_large(headers, chunks):
 
 def test_large_bodies_are_handled_one_at_a_time_and_only_some_may_wait():
     async def main(app):
-        inside, may_leave = [], asyncio.Event()
+        inside = []
+        may_leave = asyncio.Event()
 
         async def authorize(request):
             if len(await request.body()) > 10:
@@ -118,7 +121,8 @@ def test_large_bodies_are_handled_one_at_a_time_and_only_some_may_wait():
 )
 def test_another_origin_must_be_named(headers, status):
     with Rota("memory://") as app:
-        job, api = app.send("mail"), Api(app, authorize=lambda _: Grant("ada"), origins=["https://Shop.test/"])
+        job = app.send("mail")
+        api = Api(app, authorize=lambda _: Grant("ada"), origins=["https://Shop.test/"])
         response = TestClient(api).post(f"/v1/jobs/{job.id}/cancel", headers=headers)
         assert (response.status_code, job.refresh().status == "cancelled") == (status, status == 200)
         assert ("access-control-allow-origin" in response.headers) == (headers["origin"] == "https://shop.test")

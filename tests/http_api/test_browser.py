@@ -64,7 +64,8 @@ def test_a_person_confirms_a_link_from_a_mail(page, memory):
     def ask() -> bool:
         return current_job().receive("approval", bool, timeout="1d")
 
-    job, secret = ask.enqueue(), secrets.token_urlsafe()
+    job = ask.enqueue()
+    secret = secrets.token_urlsafe()
     with serving(Api(memory, authorize=lambda request: None, secret=secret).wsgi) as url:
         page.goto(Links(secret, url=url).signal(job, "approval", value=True), timeout=60_000)
         page.get_by_role("button", name="Confirm").click()

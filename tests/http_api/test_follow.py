@@ -65,7 +65,8 @@ def test_every_event_resumes_without_a_gap_or_a_repeat(app):
             raise ValueError
         return {"token": "hunter2"}
 
-    retried, job = False, talk.enqueue()
+    retried = False
+    job = talk.enqueue()
     with pytest.raises(Exception, match=r"ValueError|^$"):
         app.drain(), job.result()
     with TestClient(api_of(app)) as client:
@@ -104,7 +105,8 @@ def test_the_outcome_follows_all_pages_of_all_streams(memory):
 
 
 def test_a_wait_returns_at_the_end_of_the_job_or_of_its_time(memory):
-    job, api = memory.send("idle"), api_of(memory)
+    job = memory.send("idle")
+    api = api_of(memory)
     with TestClient(api) as client:
         assert client.get(f"/v1/jobs/{job.id}?wait=0.05").json()["status"] == "queued"
         assert {client.get(f"/v1/jobs/{job.id}?wait={bad}").status_code for bad in ("61", "-1", "nan", "")} == {422}
@@ -132,7 +134,8 @@ def test_a_wait_follows_a_superseded_job_to_its_successor(memory):
 
 
 def test_requests_past_the_limit_are_refused_until_one_disconnects(memory):
-    url, api = f"/v1/jobs/{memory.send('idle').id}", api_of(memory, max_streams=1)
+    url = f"/v1/jobs/{memory.send('idle').id}"
+    api = api_of(memory, max_streams=1)
 
     async def main():
         for _ in range(2):
@@ -148,10 +151,8 @@ def test_requests_past_the_limit_are_refused_until_one_disconnects(memory):
 
 def test_one_signed_link_gets_a_tenth_of_the_streams(memory):
     secret = "s" * 32
-    api, (greedy, other) = (
-        api_of(memory, max_streams=20, secret=secret),
-        (Links(secret).events(memory.send("idle")) for _ in "ab"),
-    )
+    api = api_of(memory, max_streams=20, secret=secret)
+    greedy, other = (Links(secret).events(memory.send("idle")) for _ in "ab")
 
     async def status_of(link):
         async with opened(api, link) as stream:
@@ -168,7 +169,8 @@ def test_one_signed_link_gets_a_tenth_of_the_streams(memory):
 
 
 def test_a_stream_outlasts_an_outage_and_reports_a_deletion(memory, monkeypatch):
-    job, failures = memory.send("idle"), []
+    job = memory.send("idle")
+    failures = []
     monkeypatch.setattr(follow, "KEEP_ALIVE", 0.5)
 
     def unavailable(*args, **kwargs):
@@ -191,7 +193,8 @@ def test_a_stream_outlasts_an_outage_and_reports_a_deletion(memory, monkeypatch)
 
 
 def test_a_stream_and_a_wait_work_under_wsgi(memory):
-    job, client = memory.send("idle"), Client(api_of(memory).wsgi)
+    job = memory.send("idle")
+    client = Client(api_of(memory).wsgi)
     with client.get(f"/v1/jobs/{job.id}?wait=0.2") as response:
         assert response.json["status"] == "queued"
     with client.get(f"/v1/jobs/{job.id}/events") as response:
@@ -201,7 +204,9 @@ def test_a_stream_and_a_wait_work_under_wsgi(memory):
 
 @pytest.mark.parametrize("route", ["wait", "events"])
 def test_a_wait_and_a_stream_end_when_their_link_expires(memory, monkeypatch, route):
-    job, api, links = memory.send("idle"), api_of(memory, secret=SECRET), Links(SECRET)
+    job = memory.send("idle")
+    api = api_of(memory, secret=SECRET)
+    links = Links(SECRET)
     monkeypatch.setattr("rota.http.links.time", clock := SimpleNamespace(time=lambda: 1000))
     url = f"{links.job(job, expires=60)}&wait=60" if route == "wait" else links.events(job, expires=60)
     clock.time = lambda: 1059.95
@@ -215,7 +220,8 @@ def test_a_wait_and_a_stream_end_when_their_link_expires(memory, monkeypatch, ro
 
 
 def test_a_stream_ends_on_request(memory):
-    job, api = memory.send("idle"), api_of(memory)
+    job = memory.send("idle")
+    api = api_of(memory)
 
     async def main():
         async with opened(api, f"/v1/jobs/{job.id}/events") as stream:

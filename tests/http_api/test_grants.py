@@ -34,7 +34,8 @@ def test_a_fixed_argument_restricts_a_grant():
 
 
 def test_an_unrestricted_grant_leaves_jobs_and_names_as_they_are():
-    job, record = new(), {"context": None, "key": "rota.user:ada:k"}
+    job = new()
+    record = {"context": None, "key": "rota.user:ada:k"}
     assert scopes.owned(Grant("ada"), job) == job
     assert scopes.as_shown(Grant("ada"), job, record) == record
 
@@ -62,7 +63,8 @@ def test_two_users_with_the_same_long_key_get_a_job_each(memory):
 
 def test_unnamed_arguments_do_not_stand_for_a_fixed_keyword(memory):
     task = memory.task(name="export")(lambda *ids, shop: None)
-    grant, ids = Grant("ada", arguments={"shop": 1}), [Raw(b"1")] * 2
+    grant = Grant("ada", arguments={"shop": 1})
+    ids = [Raw(b"1")] * 2
     with pytest.raises(HttpError):
         scopes.with_fixed_arguments(grant, task, ids, {"shop": Raw(b"2")})
     assert scopes.missing_parameter(Grant("ada", arguments={"ids": 1}), task) == "ids"

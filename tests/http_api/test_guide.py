@@ -94,7 +94,8 @@ def test_a_job_is_enqueued_and_its_result_read(folder, server, prefix, worker):
 @pytest.mark.slow
 def test_tenants_are_kept_apart(folder):
     (folder / "accounts.py").write_text("def tenant_of_token(header): return header or None")
-    port, path = free_port(), "/v1/tasks/export/jobs"
+    port = free_port()
+    path = "/v1/tasks/export/jobs"
     with (
         running(folder, f"uvicorn tenants_api:api --port {port}"),
         httpx.Client(base_url=f"http://127.0.0.1:{port}", headers={"Authorization": "acme"}, trust_env=False) as client,
@@ -113,7 +114,8 @@ def test_the_command_needs_a_token(token):
 
 def test_wsgi_refuses_a_chunked_body_and_tolerates_non_ascii_urls():
     with Rota("memory://") as app:
-        job, client = app.send("order"), Client(Api(app, authorize=lambda _: Grant("ada")).wsgi)
+        job = app.send("order")
+        client = Client(Api(app, authorize=lambda _: Grant("ada")).wsgi)
         chunked = client.post(f"/v1/jobs/{job.id}/signals/paid", headers={"Transfer-Encoding": "chunked"}, buffered=True)
         odd = client.get(environ_overrides={"PATH_INFO": "/v1/jobs/\xff", "QUERY_STRING": ""}, buffered=True)
         query = client.get("/v1/jobs", environ_overrides={"QUERY_STRING": "task=\xc3\xa4"}, buffered=True)

@@ -32,9 +32,13 @@ def ask(memory):
 
 
 def test_a_link_allows_one_thing_on_one_job_until_it_expires(memory, client, ask, monkeypatch):
-    job, other, links = ask.enqueue(), ask.enqueue(), Links(OLD)
-    read, send = links.job(UUID(job.id)), links.signal(job, "a/b c", value=False)
-    query, path = read.partition("?")[2], f"/v1/jobs/{job.id}"
+    job = ask.enqueue()
+    other = ask.enqueue()
+    links = Links(OLD)
+    read = links.job(UUID(job.id))
+    send = links.signal(job, "a/b c", value=False)
+    query = read.partition("?")[2]
+    path = f"/v1/jobs/{job.id}"
     refused = [
         client.get(read.replace(job.id, other.id)),
         client.get(Links("x" * 32).job(job)),
@@ -59,7 +63,8 @@ def test_a_link_shows_no_arguments_or_errors(memory, client):
     def fail(note: str) -> None:
         raise ValueError(note)
 
-    job, links = fail.enqueue("private"), Links(NEW)
+    job = fail.enqueue("private")
+    links = Links(NEW)
     with pytest.raises(Exception, match="private"):
         memory.drain(), job.result()
     responses = [client.get(links.job(job)), client.get(links.events(job)), client.post(links.signal(job, "a"), json=1)]
@@ -79,7 +84,9 @@ def test_a_providers_post_body_becomes_the_signals_value(memory, client, ask):
 
 
 def test_opening_a_link_sends_nothing_and_confirming_sends_only_its_value(memory, client, ask):
-    job, links, browser = ask.enqueue(), Links(NEW), {"Accept": "text/html", "Origin": "null"}
+    job = ask.enqueue()
+    links = Links(NEW)
+    browser = {"Accept": "text/html", "Origin": "null"}
     yes, no = (links.signal(job, "a/b c", value=value) for value in (True, False))
     page = client.get(yes)
     assert ('<form method="post">' in page.text, page.headers["referrer-policy"]) == (True, "no-referrer")
@@ -122,7 +129,8 @@ def test_only_a_link_ignores_the_fields_and_parameters_that_a_provider_adds(memo
     def pay() -> None:
         current_job().receive("paid", make_dataclass("Payment", [("cents", int)]))
 
-    job, body = pay.enqueue(), {"cents": 1, "livemode": True}
+    job = pay.enqueue()
+    body = {"cents": 1, "livemode": True}
     memory.drain()
     with_token = TestClient(Api(memory, authorize=lambda request: Grant("ada")))
     assert "has no field 'livemode'" in with_token.post(f"/v1/jobs/{job.id}/signals/paid", json=body).json()["detail"]

@@ -58,7 +58,8 @@ def test_a_change_takes_no_undeclared_body_but_an_empty_one_and_the_token_that_a
 
 
 def test_cancel_and_retry_are_audited_and_refused_as_by_the_commands(app):
-    client, job = client_of(app), app.task(name="mail")(lambda: None).enqueue()
+    client = client_of(app)
+    job = app.task(name="mail")(lambda: None).enqueue()
     assert [client.post(f"/v1/jobs/{job.id}/cancel").json()["status"] for _ in range(2)] == ["cancelled"] * 2
     assert client.post(f"/v1/jobs/{job.id}/retry?from_step=never").status_code == 422
     assert client.post(f"/v1/jobs/{job.id}/retry").json()["status"] == "queued"
@@ -81,7 +82,8 @@ def test_a_body_becomes_a_signal_if_it_fits(app):
     def order() -> list[object]:
         return [current_job().receive("paid", int), current_job().receive("sms/in")]
 
-    client, job = client_of(app), order.enqueue()
+    client = client_of(app)
+    job = order.enqueue()
     app.drain()
     url, form = f"/v1/jobs/{job.id}/signals", {"content-type": "application/x-www-form-urlencoded"}
     refused = [
@@ -103,7 +105,8 @@ def test_a_body_becomes_a_signal_if_it_fits(app):
 def test_a_body_becomes_a_message_once_for_each_id(app):
     job = app.task(lambda: [current_job().receive_next("sms/in", int) for _ in "ab"], name="two", keep_result=True).enqueue()
     app.drain()
-    client, url = client_of(app), f"/v1/jobs/{job.id}/messages/sms/in"
+    client = client_of(app)
+    url = f"/v1/jobs/{job.id}/messages/sms/in"
     refused = [client.post(url, json="one"), client.post(f"{url}?id=", json=1), client.post(f"{url}?key=a", json=1)]
     assert [each.status_code for each in refused] == [422] * 3
     assert [client.post(f"{url}?id={id}", json=n).json()["added"] for n, id in enumerate("aab")] == [True, False, True]
@@ -117,7 +120,8 @@ def test_a_message_starts_the_job_of_its_key(app):
     def cart(user: str) -> list[object]:
         return [user, *(current_job().receive_next("item", int) for _ in "ab")]
 
-    client, url = client_of(app), "/v1/tasks/shop/cart/messages"
+    client = client_of(app)
+    url = "/v1/tasks/shop/cart/messages"
     body = {"name": "item", "value": 1, "id": "a", "job": {"args": ["ada"], "options": {"key": "ada"}}}
     first = client.post(url, json=body)
     app.drain()
@@ -152,7 +156,8 @@ def test_a_cancel_returns_the_job_that_the_app_does_not_keep():
 
 
 def test_a_running_job_is_asked_to_stop_and_is_not_retried(app):
-    client, job = client_of(app), app.send("mail")
+    client = client_of(app)
+    job = app.send("mail")
     claimed(app)
     assert client.post(f"/v1/jobs/{job.id}/retry").status_code == 409
     cancelled = client.post(f"/v1/jobs/{job.id}/cancel").json()

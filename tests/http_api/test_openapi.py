@@ -85,7 +85,8 @@ def test_the_schemas_agree_with_the_codec(app):
 
 
 def test_the_schema_of_a_job_has_the_keys_of_its_json_form(app):
-    schema, keys = document_of(app)["components"]["schemas"]["Job"], list(app.send("other").to_dict())
+    schema = document_of(app)["components"]["schemas"]["Job"]
+    keys = list(app.send("other").to_dict())
     assert (list(schema["properties"]), schema["required"]) == (keys, [key for key in keys if key != "result"])
 
 
@@ -134,7 +135,8 @@ TOGETHER |= {"when": "ended", "sequence": "a", "halt": True}
 
 @pytest.mark.parametrize("size", [1, 2, pytest.param(3, marks=pytest.mark.slow)])
 def test_options_that_fit_the_schema_are_accepted(app, size):
-    document, parent = document_of(app), app.send("index").id
+    document = document_of(app)
+    parent = app.send("index").id
     schema = document | {"$ref": "#/components/schemas/CallOptions"}
     validator = jsonschema_rs.Draft202012Validator(schema, validate_formats=True)
     assert list(document["components"]["schemas"]["CallOptions"]["properties"]) == list(CallOptions.__struct_fields__)

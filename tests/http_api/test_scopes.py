@@ -60,7 +60,8 @@ def test_no_user_can_spell_anothers_key(app, quote):
 def test_a_sequence_and_a_fairness_key_are_the_users_own(app, quote):
     caller = Caller(app)
     ahead = caller.post(sequence="account:7", fair=7, delay="3650d").json()
-    behind, other = caller.post(sequence="account:7").json(), quote.using(sequence="account:7", fair=7).enqueue("other")
+    behind = caller.post(sequence="account:7").json()
+    other = quote.using(sequence="account:7", fair=7).enqueue("other")
     app.drain()
     assert (other.refresh().status, app.get(behind["id"]).status) == ("succeeded", "scheduled")
     assert (ahead["sequence"], ahead["fair"], app.get(ahead["id"]).row.fair != other.row.fair) == ("account:7", "7", True)
@@ -70,7 +71,8 @@ def test_a_sequence_and_a_fairness_key_are_the_users_own(app, quote):
     ("terms", "status"), [({}, 422), ({"actions": ["enqueue", "read"]}, 201), ({"shared": ["after"]}, 201)]
 )
 def test_after_accepts_own_jobs_and_those_that_the_grant_allows(app, quote, terms, status):
-    caller, others = Caller(app, **terms), [quote.enqueue("private").id, Caller(app, "other").post().json()["id"]]
+    caller = Caller(app, **terms)
+    others = [quote.enqueue("private").id, Caller(app, "other").post().json()["id"]]
     assert [caller.post(after=id).status_code for id in others] == [status] * 2
     assert caller.post(after=caller.post().json()["id"]).status_code == 201
 
@@ -140,7 +142,8 @@ def test_a_fairness_key_is_escaped_once(app, quote):
 
 
 def test_the_duplicate_of_a_lasting_key_needs_no_parent(app, quote):
-    caller, private = Caller(app), quote.enqueue("private")
+    caller = Caller(app)
+    private = quote.enqueue("private")
     options = {"key": "k", "key_until": "forever", "after": (parent := caller.post().json()["id"])}
     first = caller.post(**options).json()
     app.drain()

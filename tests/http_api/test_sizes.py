@@ -48,7 +48,8 @@ def test_a_declared_length_of_too_many_digits_is_too_large(client):
 
 
 def test_the_value_of_a_link_may_have_a_thousand_bytes(memory):
-    links, job = Links("s" * 32), memory.send("ask")
+    links = Links("s" * 32)
+    job = memory.send("ask")
     links.signal(job, "answer", value="x" * 998)
     with pytest.raises(ConfigError, match="has 1,001 bytes"):
         links.signal(job, "answer", value="x" * 999)

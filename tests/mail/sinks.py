@@ -172,7 +172,8 @@ class ScriptedServer:
     def _talk(self, client: socket.socket) -> None:
         lines = client.makefile("rb")
         self._reply(client, "greeting", "220 odd")
-        sender, recipients = "", list[str]()
+        sender = ""
+        recipients = list[str]()
         while line := lines.readline():
             command = line.decode("utf-8", "replace").strip()
             self.commands.append(command if " " in command else command.upper())
@@ -183,7 +184,8 @@ class ScriptedServer:
                         client, word, "\r\n".join([*(f"250-{each}" for each in self.extensions), "250 HELP"]), "250-odd"
                     )
                 case "MAIL":
-                    sender, recipients = _address(command), []
+                    sender = _address(command)
+                    recipients = []
                     self._reply(client, word, "250 ok")
                 case "RCPT":
                     if self._reply(client, word, "250 ok", also=self.recipients.get(_address(command))):

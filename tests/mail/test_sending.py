@@ -148,7 +148,8 @@ def test_a_wrong_password_fails_with_the_servers_reply_and_is_not_shown(mailer: 
 @pytest.mark.parametrize("code", ["500", "454", "AUTH"])
 @pytest.mark.parametrize("how", ["PLAIN", "LOGIN"])
 def test_a_server_that_echoes_commands_reveals_no_password(mailer: MakeMailer, how: str, code: str) -> None:
-    whole, alone = b64encode(b"\0shop\0s3cret").decode(), b64encode(b"s3cret").decode()
+    whole = b64encode(b"\0shop\0s3cret").decode()
+    alone = b64encode(b"s3cret").decode()
     reply = f"{code} what is {whole.lower()}, {alone} or s3cret?"
     script = {"AUTH": "334 go on" if how == "LOGIN" else reply, alone.upper(): reply}
     shown = pytest.raises(NotDelivered, match=r"what is \*\*\*, \*\*\* or \*\*\*\?")

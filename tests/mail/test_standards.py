@@ -96,7 +96,8 @@ def test_encoded_names_fit_their_lines(mailer: MakeMailer, alphabet: str) -> Non
 @pytest.mark.parametrize("alphabet", ALPHABETS)
 @pytest.mark.parametrize("name_length", [3, 40, 52, 60, 76])
 def test_encoded_text_fits_after_any_header_name(mailer: MakeMailer, alphabet: str, name_length: int) -> None:
-    name, text = "X" * name_length, (alphabet * 30).strip()
+    name = "X" * name_length
+    text = (alphabet * 30).strip()
     content = mailer("console:").letter(letter(subject=text, headers={name: text})).content
     check_encoded_words(content)
     assert decoded(content, name) == decoded(content, "Subject") == text

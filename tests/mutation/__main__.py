@@ -89,7 +89,8 @@ def _chosen(package: Path, options: Namespace) -> list[Mutant]:
 
 
 def _run(scratch: Path, options: Namespace) -> int:
-    package, verdicts = scratch / "src/rota", Counter[str]()
+    package = scratch / "src/rota"
+    verdicts = Counter[str]()
     mutants = _chosen(package, options)
     if options.list or not mutants:
         sys.stdout.writelines(f"{mutant.path}:{mutant.line} {mutant.name}\n" for mutant in mutants)

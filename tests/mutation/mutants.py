@@ -51,7 +51,9 @@ class Mutant:
 def mutants_of(package: Path, path: str) -> list[Mutant]:
     text = (package / path).read_text("utf-8")
     edits = {".py": _python, ".sql": _sql, ".lua": _lua}[Path(path).suffix](text)
-    lines, seen, found = text.split("\n"), Counter[str](), []
+    lines = text.split("\n")
+    seen = Counter[str]()
+    found = []
     for start, end, replacement, probe in sorted({edit[:3]: edit for edit in edits}.values()):
         line = text.count("\n", 0, start) + 1
         name = " ".join(f"[{text[start:end]}] -> [{replacement}] in: {lines[line - 1]}".split())
@@ -78,8 +80,10 @@ def _python(text: str) -> Iterator[Edit]:
     starts = [0, *accumulate(len(line) + 1 for line in lines)]
 
     def span(node: ast.expr | ast.stmt) -> tuple[int, int]:
-        first, last = node.lineno - 1, (node.end_lineno or 0) - 1
-        before, through = lines[first].encode()[: node.col_offset], lines[last].encode()[: node.end_col_offset]
+        first = node.lineno - 1
+        last = (node.end_lineno or 0) - 1
+        before = lines[first].encode()[: node.col_offset]
+        through = lines[last].encode()[: node.end_col_offset]
         return starts[first] + len(before.decode()), starts[last] + len(through.decode())
 
     def forced(node: ast.expr, *values: bool) -> Iterator[Edit]:

@@ -90,7 +90,8 @@ class Planter:
             probed = with_probes(text, ((at, mutant) for at, mutant in enumerate(self._mutants) if mutant.path == path))
             (self._replace_code if path.endswith(".py") else self._write)(path, probed)
         sql, sqlite = import_module("rota.stores.sql.queries"), import_module("rota.stores.sqlite.queries")
-        load, statements = sql.load, _Recording("sqlite", sqlite.query_statements(), marks)
+        load = sql.load
+        statements = _Recording("sqlite", sqlite.query_statements(), marks)
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(sql, "load", cache(lambda dialect: _Recording(dialect, load(dialect), marks)))
             for module in (sqlite, import_module("rota.stores.sqlite.dialect")):

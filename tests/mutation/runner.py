@@ -71,7 +71,10 @@ class Runner:
 
     def _judge(self, number: int) -> tuple[str, str]:
         """Return the verdict on a mutant, and the test that killed it or the number of tests that did not."""
-        mutant, child, last, patience = self._mutants[number], self._ask(number), -1, START_UP
+        mutant = self._mutants[number]
+        child = self._ask(number)
+        last = -1
+        patience = START_UP
         try:
             while child.poll(patience):
                 match child.recv():
@@ -133,7 +136,8 @@ class Runner:
         with self._planter.probing() as take:
             self._before_teardown = lambda item: marks.update(take(item.funcargs.values()))
             for test in range(len(self._session.items)):
-                start, passed = monotonic(), self._passes(test)
+                start = monotonic()
+                passed = self._passes(test)
                 marks |= take(conftest._servers)
                 if passed:
                     self._marks[test], self._seconds[test] = marks.copy(), monotonic() - start
@@ -163,7 +167,8 @@ class Runner:
     def _ranked(self, mutant: Mutant, marks: set[Mark]) -> list[int]:
         """Return the tests that could notice a mutant: the killers of its neighbours, then the fastest of each file."""
         tests = sorted((test for test, seen in self._marks.items() if seen & marks), key=self._seconds.__getitem__)
-        turns, order = Counter[str](), {}
+        turns = Counter[str]()
+        order = {}
         for test in tests:
             file = self._session.items[test].location[0]
             turns[file] += 1

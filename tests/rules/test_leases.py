@@ -32,7 +32,8 @@ def dead_at(looks: Iterable[int], worker: WorkerRow = SILENT) -> int | None:
     since, before = {}, 0
     for second in looks:
         now = second * SECOND
-        since, before = leases.overdue_since([worker], since, before, now), now
+        since = leases.overdue_since([worker], since, before, now)
+        before = now
         if worker.lease_until <= now and not leases.in_grace([worker], since, now):
             return second
     return None

@@ -37,7 +37,8 @@ def test_no_worker_prefetches_without_bound() -> None:
 
 
 def test_the_first_claims_are_small_and_grow_fast() -> None:
-    pace, targets = Prefetch(8), []
+    pace = Prefetch(8)
+    targets = []
     for _ in range(5):
         pace = pace.after(50_000, 1.0)
         targets.append(pace.target)

@@ -56,7 +56,8 @@ def test_an_apps_stored_period_is_not_shortened_while_another_worker_runs():
 
 
 def test_a_tasks_stored_period_is_the_longest_in_force():
-    app, own = keeping(5), {FAILED: 2}
+    app = keeping(5)
+    own = {FAILED: 2}
     assert retention.longest_own("a", own, app, {}, []) == own
     assert retention.longest_own("a", own, app, {}, [worker(keeping(9))]) == {FAILED: 9}
     assert retention.longest_own("a", own, app, {FAILED: 7}, [worker(None)]) == {FAILED: 7}

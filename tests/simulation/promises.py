@@ -362,7 +362,8 @@ class Promises:
         for last, (closes, _, _) in enumerate(starts):
             units, opens = 0, closes
             for at, earliest, cost in reversed(starts[: last + 1]):
-                units, opens = units + cost, min(opens, earliest)
+                units = units + cost
+                opens = min(opens, earliest)
                 if units > bucket.burst + bucket.rate * (closes - opens):
                     self.require(False, f"rate: {units} units started between {at:.4f} and {closes:.4f} under {bucket}")
                     return

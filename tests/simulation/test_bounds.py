@@ -81,7 +81,8 @@ def test_queues_with_few_slots_neither_slow_a_backlog_nor_wait_for_it(kind: str,
         mails = fill(world, "mail", jobs=400, seconds=0.04)
         world.start_worker({None: 8, "video": 1, "pdf": 2}, queues=queues)
         world.kernel.sleep(0.5)
-        since, urgent = world.kernel.now, fill(world, "video", jobs=1, seconds=0, priority=0 if queues else 1)
+        since = world.kernel.now
+        urgent = fill(world, "video", jobs=1, seconds=0, priority=0 if queues else 1)
         world.settle()
         assert starts(world, urgent)[0] - since < (0.3 if queues else 1.2)  # a new queue is discovered within a second
         assert starts(world, mails)[-1] - starts(world, mails)[0] < 1.15 * 400 * 0.04 / 8

@@ -241,7 +241,9 @@ def test_a_worker_that_is_short_of_cpu_slows_down_and_then_reaches_the_rate_agai
 
         for _ in range(1000):
             world.enqueue("paced", 0)
-        link, runs, reservations = world.start_worker(8), world.promises.runs, list[tuple[int, int]]()
+        link = world.start_worker(8)
+        runs = world.promises.runs
+        reservations = list[tuple[int, int]]()
         replied, link.on_reply = link.on_reply, on_reply
         world.settle()
         assert sum(count for started, count in reservations if started >= 100) < 300 * 1.25

@@ -165,7 +165,8 @@ class World(logging.Handler):
         self, kind: str, seconds: float, fails: bool = False, priority: int = 0, fatal: bool = False, queue: str = ""
     ) -> str:
         """Enqueue a job that runs for this long. One that `fails` does so at its first attempt; a `fatal` one then crashes."""
-        number, kind = len(self.promises.specs), "plain" if kind == "periodic" else kind
+        number = len(self.promises.specs)
+        kind = "plain" if kind == "periodic" else kind
         spec = replace(self._spec(number, kind), fatal=fatal)
         if spec.key_for is not None:
             return self._deliver(spec, seconds, fails)
@@ -250,7 +251,8 @@ class World(logging.Handler):
         """Send `RIVALS` in order over a lossy link, each until a reply comes."""
         with suppress(MoveRefused):
             for number, name in enumerate(RIVALS):
-                message, reply = Message(id, inbox_name(name), str(number), 10**6, posted_name(name, str(number))), None
+                message = Message(id, inbox_name(name), str(number), 10**6, posted_name(name, str(number)))
+                reply = None
                 self.kernel.sleep(self.random.choice((0, 0, 0.01, 1.0)))
                 while reply is None:
                     with suppress(StoreUnavailable):
@@ -324,12 +326,14 @@ class World(logging.Handler):
         """End the faults, and wait until every job has ended or the patience has run out."""
         self.set_weather(Weather(self.weather.latency))
         self._check_sessions()
-        until, ids = self.kernel.now + PATIENCE, list(self.promises.specs)
+        until = self.kernel.now + PATIENCE
+        ids = list(self.promises.specs)
         while self.kernel.now < until and (ids := [row.id for row in self.app.store.get(ids) if not row.state.final]):
             self.kernel.sleep(0.25)
 
     def _spec(self, number: int, kind: str) -> Spec:
-        spec, ids = Spec(number, kind), list(self.promises.specs)
+        spec = Spec(number, kind)
+        ids = list(self.promises.specs)
         changes: dict[str, dict[str, Any]] = {
             "ranked": {"ranked": True, "priority": self.random.randrange(3)},
             "ordered": {"sequence": f"s{number % 3}", "priority": self.random.randrange(3)},
@@ -407,7 +411,9 @@ class World(logging.Handler):
 
     def _work_in_steps(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Reserve a seat, of which each call gets another, pay for it, and ship it in a later run."""
-        job, name, called = current_job(), f"job {self.promises.specs[run.id].number}", dict[str, bool]()
+        job = current_job()
+        name = f"job {self.promises.specs[run.id].number}"
+        called = dict[str, bool]()
 
         def step(label: str, value: int) -> int:
             def call() -> int:
@@ -435,7 +441,8 @@ class World(logging.Handler):
 
     def _ship_or_refund(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Ship in a step with three attempts. The third succeeds if the job's number is odd, and otherwise the job refunds."""
-        job, number = current_job(), self.promises.specs[run.id].number
+        job = current_job()
+        number = self.promises.specs[run.id].number
 
         def failed() -> list[Step]:
             return [step for step in self.app.get(run.id).steps() if step.kind == "attempt"]
@@ -466,7 +473,8 @@ class World(logging.Handler):
 
     def _talk(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Answer two messages, and continue as new. The argument `cost` is the number of the first, counting from 1."""
-        job, name = current_job(), f"job {self.promises.specs[run.id].number}"
+        job = current_job()
+        name = f"job {self.promises.specs[run.id].number}"
         first = job.arguments["cost"] - 1
 
         def answer(number: int) -> int:
@@ -503,7 +511,8 @@ class World(logging.Handler):
 
     def _choose(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Receive `RIVALS`, whichever `wait_any` names."""
-        job, label = current_job(), f"job {self.promises.specs[run.id].number}"
+        job = current_job()
+        label = f"job {self.promises.specs[run.id].number}"
         for number in range(len(RIVALS)):
             name = None
             while name is None:
@@ -529,7 +538,8 @@ class World(logging.Handler):
 
     def _work_on(self, link: Link, items: list[tuple[int, float, bool]]) -> list[int | Exception]:
         """Run a batch. At their first attempt, an item that `fails` fails alone if its number is odd, and else fails all."""
-        jobs, options = current_job().batch, TASKS[current_job().task]
+        jobs = current_job().batch
+        options = TASKS[current_job().task]
         runs = [self.promises.started(link, job.id, job.attempt + job.excused, job.worker) for job in jobs]
         specs = [self.promises.specs[job.id] for job in jobs]
         self.promises.require(

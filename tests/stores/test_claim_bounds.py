@@ -85,7 +85,8 @@ def test_a_permit_is_not_handed_over_in_a_paused_queue(store: Store) -> None:
 
 
 def test_a_worker_that_went_idle_after_the_pause_gets_no_job(store: Store) -> None:
-    worker, wakeup = join_worker(store), Wakeup()
+    worker = join_worker(store)
+    wakeup = Wakeup()
     store.pause("default", now=NOW)
     store.set_idle(worker, True)
     with open_channel(store) as channel:

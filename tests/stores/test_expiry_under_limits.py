@@ -23,7 +23,8 @@ def reserve(store: Store, worker: str, ms: int, limits: DeclaredLimits = SLOW, *
 
 @pytest.mark.parametrize("by_key", [False, True])
 def test_a_recheck_passes_over_held_jobs_that_are_about_to_expire(store: Store, by_key: bool) -> None:
-    worker, rotation = join_worker(store), Rotation(by_key=True) if by_key else None
+    worker = join_worker(store)
+    rotation = Rotation(by_key=True) if by_key else None
     first = job(fair="a")
     stale = [job(fair="ab"[n % 2], expires=(990 if n % 3 else 1020) * MS) for n in range(9)]
     fresh = job(fair="a")
@@ -37,7 +38,8 @@ def test_a_recheck_passes_over_held_jobs_that_are_about_to_expire(store: Store, 
 
 
 def test_a_recheck_passes_over_expiring_held_jobs_for_a_worker_that_skips_a_task(store: Store) -> None:
-    worker, skips = join_worker(store), {"default": ("other",)}
+    worker = join_worker(store)
+    skips = {"default": ("other",)}
     *_, fresh = put(store, job(), job(expires=990 * MS), job())
     reserve(store, worker, 0, skip_tasks=skips)
     found = reserve(store, worker, 950, skip_tasks=skips)
@@ -55,7 +57,8 @@ def test_a_queued_job_reserves_no_start_time_after_its_expiry(store: Store) -> N
 
 
 def test_expired_jobs_do_not_use_the_burst_of_their_key(store: Store) -> None:
-    worker, limits = join_worker(store), mail(rate=Limit("1/m", burst=2, key=lambda customer: customer))
+    worker = join_worker(store)
+    limits = mail(rate=Limit("1/m", burst=2, key=lambda customer: customer))
     jobs = put(store, *(job(arguments={"customer": 7}, expires=expires) for expires in (SECOND, SECOND, None, None)))
     assert ids(reserve(store, worker, 1000, limits).claimed) == [each.id for each in jobs[2:]]
 
@@ -83,7 +86,8 @@ def test_a_handover_passes_over_held_jobs_that_are_about_to_expire(store: Store)
 
 
 def test_a_limit_still_admits_jobs_after_a_handover_that_passed_over_every_job(store: Store) -> None:
-    worker, now = join_worker(store), NOW + 990 * MS
+    worker = join_worker(store)
+    now = NOW + 990 * MS
     put(store, job(), job(expires=SECOND))
     assert hand_over_before_expiry(store, worker) == []
     _, third = put(store, job(), job(), now=now)

@@ -30,7 +30,8 @@ def test_a_new_job_does_not_reserve_the_start_that_a_held_job_waits_for(store: S
 
 
 def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store) -> None:
-    worker, fast = join_worker(store), mail(rate="50/s")
+    worker = join_worker(store)
+    fast = mail(rate="50/s")
     jobs = [each.id for each in put(store, *(job() for _ in range(10)))]
     assert reserve(store, worker, fast, 0, slots=10) == jobs[:6]
     store.admit(
@@ -42,7 +43,8 @@ def test_a_new_job_waits_for_the_held_jobs_that_a_recheck_has_left(store: Store)
 
 
 def test_new_jobs_use_the_rate_that_a_recheck_of_one_job_at_a_time_would_waste(store: Store) -> None:
-    worker, limits = join_worker(store), mail(rate=Limit("100/s", burst=10, cost=lambda: 5))
+    worker = join_worker(store)
+    limits = mail(rate=Limit("100/s", burst=10, cost=lambda: 5))
     _, _, held, _ = put(store, *(job(fair="a") for _ in range(4)))
     store.admit(ClaimRequest(worker, ("default",), limit=8, slots=8), limits, NOW)
     [new] = put(store, job(fair="a"), now=NOW + 1)
@@ -50,7 +52,8 @@ def test_new_jobs_use_the_rate_that_a_recheck_of_one_job_at_a_time_would_waste(s
 
 
 def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:
-    worker, bucket = join_worker(store), mail(rate=Limit("1/s", burst=2))
+    worker = join_worker(store)
+    bucket = mail(rate=Limit("1/s", burst=2))
     put(store, *(job() for _ in range(5)))
     reserve(store, worker, bucket, 0)
     urgent = put(store, job(priority=1), job(priority=1), now=NOW + 1)
@@ -60,7 +63,8 @@ def test_urgent_jobs_go_before_held_jobs(store: Store) -> None:
 @pytest.mark.parametrize("obstacle", ["another queue", "skipped task"])
 def test_a_held_job_that_the_worker_cannot_run_blocks_no_other_job(store: Store, obstacle: str) -> None:
     partner = {"rate": Limit("5/s", name="partner")}
-    worker, limits = join_worker(store), DeclaredLimits({"mail": partner, "post": partner})
+    worker = join_worker(store)
+    limits = DeclaredLimits({"mail": partner, "post": partner})
     queue, skip = ("other", {}) if obstacle == "another queue" else ("default", {"default": ("post",)})
     put(store, *(job("post", queue=queue) for _ in range(9)))
     assert store.admit(ClaimRequest(worker, (queue,), limit=9, slots=9, starts=9), limits, NOW).held == 8
@@ -71,7 +75,9 @@ def test_a_held_job_that_the_worker_cannot_run_blocks_no_other_job(store: Store,
 
 @pytest.mark.slow(unless="sqlite")
 def test_no_key_is_overtaken_when_more_are_due_than_one_claim_rechecks(store: Store) -> None:
-    worker, limits, keys = join_worker(store), mail(rate=Limit("1/s", key=lambda tenant: tenant)), 320
+    worker = join_worker(store)
+    limits = mail(rate=Limit("1/s", key=lambda tenant: tenant))
+    keys = 320
 
     def put_one_each(now: int) -> set[str]:
         return {each.id for each in put(store, *(job(arguments={"tenant": tenant}) for tenant in range(keys)), now=now)}

@@ -78,7 +78,8 @@ def test_an_unknown_error_at_startup_stops_only_a_burst_worker(redis_server, cap
 
 
 def test_a_finished_step_and_a_result_outlast_unknown_errors(redis_server):
-    calls, rejected = [], threading.Semaphore(0)
+    calls = []
+    rejected = threading.Semaphore(0)
 
     def reject_all():
         for link in proxy.links:

@@ -83,7 +83,8 @@ def test_a_connection_borrowed_before_a_reset_is_not_reused() -> None:
 
 
 def test_a_new_pool_takes_over_the_idle_connections_of_another() -> None:
-    pool, other = full(most=2), ConnectionPool[str, str]("a", max_size=2, name="connections")
+    pool = full(most=2)
+    other = ConnectionPool[str, str]("a", max_size=2, name="connections")
     pool.release("one", kind="a", generation=0)
     pool.move_idle_to(other)
     assert [other.acquire("a")[0] for _ in range(2)] == ["one", None]

@@ -82,7 +82,8 @@ def test_the_declaration_of_a_worker_replaces_an_older_one(app, monkeypatch):
 @on_redis
 def test_the_retrying_jobs_of_a_task_are_partial_if_not_all_waiting_jobs_were_examined(app, monkeypatch):
     monkeypatch.setattr("rota.stores.redis.search.failing._MAX_EXAMINED", 2)
-    broken, found = app.task(name="broken", retry="1h")(lambda: 1 / 0), []
+    broken = app.task(name="broken", retry="1h")(lambda: 1 / 0)
+    found = []
     for count in (2, 1):
         broken.enqueue_many([()] * count)
         app.drain()

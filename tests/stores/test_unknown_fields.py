@@ -141,7 +141,8 @@ def later(store, store_url):
 @pytest.mark.parametrize("options", [{}, {"key": "k"}], ids=["plain", "keyed"])
 @pytest.mark.slow(unless="sqlite|redis")
 def test_a_job_keeps_unknown_fields_through_every_outcome_and_a_retry(store, later, options):
-    worker, id = join(store), queued(store, max_attempts=9, **options)
+    worker = join(store)
+    id = queued(store, max_attempts=9, **options)
     later.add("jobs", id)
     for outcome in (Again(BROKEN, 0), Snoozed(0), Released("stopped"), Failed(BROKEN), Succeeded("1")):
         [claimed] = claim(store, worker)
@@ -163,7 +164,8 @@ def test_a_job_keeps_unknown_fields_through_a_debounce(store, later):
 
 @pytest.mark.slow(unless="sqlite|redis")
 def test_a_link_keeps_unknown_fields(store, later):
-    worker, parent = join(store), queued(store)
+    worker = join(store)
+    parent = queued(store)
     child = queued(store, after=(Dependency(parent),))
     later.add("links", child)
     finish(store, worker, claim(store, worker)[0], Succeeded())

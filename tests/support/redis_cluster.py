@@ -75,7 +75,8 @@ class RedisCluster:
     @contextmanager
     def migrating(self, prefix: str) -> Iterator[None]:
         """Move the slot of a prefix to another primary. During the block, each of the two has half of the keys."""
-        source, target = self.shard(prefix)[0], self.other_primary(prefix)
+        source = self.shard(prefix)[0]
+        target = self.other_primary(prefix)
         slot, target_id = ask(source, "CLUSTER", "KEYSLOT", prefix), ask(target, "CLUSTER", "MYID")
         ask(target, "CLUSTER", "SETSLOT", slot, "IMPORTING", ask(source, "CLUSTER", "MYID"))
         ask(source, "CLUSTER", "SETSLOT", slot, "MIGRATING", target_id)

@@ -31,7 +31,8 @@ def make(work: Path) -> Path:
 
 
 def test_one_of_many_concurrent_callers_makes_the_folder(tmp_path: Path) -> None:
-    together, makers = Barrier(8), []
+    together = Barrier(8)
+    makers = []
 
     def ask(_: int) -> Path:
         together.wait()

@@ -441,7 +441,8 @@ def test_a_replay_waits_for_a_branch_that_has_become_slow_to_cancel_a_step(app, 
 
     @app.task
     async def order() -> None:
-        job, began = current_job(), asyncio.Event()
+        job = current_job()
+        began = asyncio.Event()
 
         async def quote():
             began.set()

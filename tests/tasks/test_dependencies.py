@@ -77,7 +77,8 @@ def test_outputs_keep_their_positions_among_variable_arguments(either):
     def show(first: int, /, *more: int, **named: int) -> str:
         return f"{first} {more} {named}"
 
-    four, nine = square.enqueue(2).output, square.enqueue(3).output
+    four = square.enqueue(2).output
+    nine = square.enqueue(3).output
     jobs = [show.enqueue(four, 1, nine, 2, a=four, b=3), either.send("show", four, 1, nine, 2, a=four, b=3)]
     run(either)
     assert [job.result() for job in jobs] == ["4 (1, 9, 2) {'a': 4, 'b': 3}"] * 2
@@ -283,7 +284,9 @@ def test_a_callback_gets_typed_results_of_pruned_parents(app):
     def report(first: Page) -> list[str]:
         return [parent.result().text for parent in current_job().after()]
 
-    early, other, late = fetch.enqueue("a"), fetch.enqueue("b"), fetch.using(delay=3600).enqueue("c")
+    early = fetch.enqueue("a")
+    other = fetch.enqueue("b")
+    late = fetch.using(delay=3600).enqueue("c")
     job = report.using(after=[other, late], when="ended").enqueue(early.output)
     app.drain()
     assert sum(app.purge(succeeded=0).values()) == 2

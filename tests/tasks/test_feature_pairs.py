@@ -87,7 +87,9 @@ def test_a_tasks_own_keep_failed_spares_the_job_that_halts_a_sequence(app, clock
 @pytest.mark.slow(unless="resumes0-after")
 @pytest.mark.full(unless="sqlite|resumes0-after")
 def test_an_interval_in_a_zone_resumes_at_its_local_hour_in_another_season(app, clock, how, minute, begins, resumes):
-    runs, start, due = [], datetime(*begins, 9, tzinfo=BERLIN), datetime(*resumes, 9, tzinfo=BERLIN)
+    runs = []
+    start = datetime(*begins, 9, tzinfo=BERLIN)
+    due = datetime(*resumes, 9, tzinfo=BERLIN)
     task = app.task(name="report")(lambda: runs.append(current_job().scheduled_at))
     getattr(task, how)(Every("7d", start=start, zone="Europe/Berlin"))
     clock.set(start - timedelta(hours=1))

@@ -30,7 +30,8 @@ def lose_claim(app):
 
 @pytest.mark.parametrize("write", WRITES)
 def test_a_write_after_the_claim_is_lost_stops_the_run(app, write):
-    child, seen = app.task(lambda: None, name="child"), []
+    child = app.task(lambda: None, name="child")
+    seen = []
 
     @app.task
     def stalled() -> None:

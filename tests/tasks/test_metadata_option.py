@@ -10,7 +10,8 @@ from rota.http.scopes import scoped_options
 
 def test_a_search_finds_metadata_and_takes_a_colon(memory):
     task = memory.task(name="bill")(lambda customer_id: None)
-    tagged, other = task.using(metadata={"customer": "Acme Ltd"}).enqueue(42), task.using(key="order:7").enqueue(421)
+    tagged = task.using(metadata={"customer": "Acme Ltd"}).enqueue(42)
+    other = task.using(key="order:7").enqueue(421)
     for search in ('customer="Acme Ltd"', 'customer:"Acme Ltd"', "customer_id:42", "customer_id:42,"):
         assert [job.id for job in memory.jobs(search=search)] == [tagged.id]
     assert [job.id for job in memory.jobs(search="ORDER:7")] == [other.id]

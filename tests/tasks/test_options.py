@@ -117,7 +117,8 @@ def test_using_does_not_change_the_task_itself(memory_app: Rota) -> None:
 
 @pytest.mark.all_stores
 def test_unusual_names_round_trip_on_every_store(app: Rota) -> None:
-    ran, names = [], [word for word in WORDS if word != "*"]
+    ran = []
+    names = [word for word in WORDS if word != "*"]
     for name in names:
         task = app.task(name=name)(ran.append)
         job = task.using(queue=name, key=name).enqueue(name)

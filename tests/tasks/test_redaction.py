@@ -45,7 +45,8 @@ def row_of(app, job, **changes):
 
 
 def mask_of(arguments, **options):
-    text, redactor = json.dumps(arguments), Redactor()
+    text = json.dumps(arguments)
+    redactor = Redactor()
     return texts.Mask(texts.secrets_in(redactor, text, redactor.payload(text)), **options)
 
 
@@ -297,7 +298,8 @@ def test_a_mail_shows_its_subject_recipients_and_outcome_but_not_its_content(mem
 
 
 def test_a_jobs_arguments_are_searched_for_secrets_only_once(memory, monkeypatch):
-    redactor, walks = Redactor(), []
+    redactor = Redactor()
+    walks = []
     arguments = redactor.arguments
     monkeypatch.setattr(redactor, "arguments", lambda job: walks.append(job) or arguments(job))
     row = row_of(memory, memory.named("call").using(key="a", fair="b").enqueue(token="hunter222"), reason="hunter222")

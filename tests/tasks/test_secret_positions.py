@@ -57,7 +57,8 @@ def test_without_the_tasks_code_a_limits_default_name_shows_that_its_key_is_secr
 
 
 def test_a_key_of_several_plain_arguments_is_shown(app):
-    held, redactor = held_job(app, PLAIN_NAMES), Redactor(app.tasks)
+    held = held_job(app, PLAIN_NAMES)
+    redactor = Redactor(app.tasks)
     assert JobSecrets(redactor, held.row).job().fair == held.row.fair
     assert SECRET in str(app._core.client.explain(held.id, redactor))
 
@@ -69,7 +70,8 @@ def test_only_the_secret_is_hidden_at_any_position_and_depth_of_a_call(app):
         values = [SECRET if index == position else "visible" for index in range(count)]
         for _ in range(rng.randrange(3)):
             inner = dict(zip(names, values, strict=True))
-            names, values = rng.sample(PLAIN_NAMES, count), ["visible"] * count
+            names = rng.sample(PLAIN_NAMES, count)
+            values = ["visible"] * count
             values[rng.randrange(count)] = rng.choice([inner, [inner], ["visible", inner]])
         positional = rng.randint(0, count)
         task = app.task(function_of(names), name=f"call{number}")

@@ -48,7 +48,8 @@ def test_an_app_without_the_tasks_prunes_each_job_at_its_time(store_url, clock):
         gone = []
         for hours in (0.9, 0.2, 48, 24, 24 * 90, 24 * 9000):
             clock.move(hours=hours)
-            before, counted = left(app), stranger.purgeable()
+            before = left(app)
+            counted = stranger.purgeable()
             assert stranger.purge() == counted
             gone.append([each for each in before if each not in left(app)])
         assert gone == [[], [("tick", "succeeded")], [("plain", "succeeded")], [("tick", "failed")], [("pay", "succeeded")], []]
@@ -89,7 +90,8 @@ def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clo
 def test_a_job_that_appears_behind_the_pruning_position_is_deleted_within_a_day(clock):
     with Rota("memory://", clock=clock) as app:
         declare(app, "pay", keep_succeeded="90d").enqueue()
-        plain, early = declare(app, "plain"), clock.now
+        plain = declare(app, "plain")
+        early = clock.now
         clock.move(hours=1)
         app.drain()
         clock.move(days=2)

@@ -35,7 +35,8 @@ def test_a_job_is_found_by_its_arguments_however_they_were_given(shop_anywhere: 
 
 
 def test_an_argument_that_is_left_out_is_not_compared(shop: Shop) -> None:
-    task, named = shop.send_receipt, shop.app.named("shop.send_receipt")
+    task = shop.send_receipt
+    named = shop.app.named("shop.send_receipt")
     job = task.enqueue(7, lang="de")
     for target, args, kwargs in [(task, (7,), {}), (task, (), {"order_id": 7}), (named, (7,), {})]:
         assert assert_enqueued(target, *args, **kwargs) == job
@@ -241,7 +242,8 @@ def test_undeclared_keyword_arguments_are_matched(shop: Shop) -> None:
     @shop.app.task(name="tagged")
     def tagged(number: int, **tags: str) -> None: ...
 
-    job, sent = tagged.enqueue(1, colour="red"), shop.app.send("elsewhere", size=2)
+    job = tagged.enqueue(1, colour="red")
+    sent = shop.app.send("elsewhere", size=2)
     assert enqueued(shop.app, task=tagged, args={"colour": "red"}) == [job]
     assert enqueued(shop.app, task=tagged, args={"colour": "blue"}) == []
     assert enqueued(shop.app, args={"size": 2}) == [sent]

@@ -216,7 +216,8 @@ def test_a_clock_moves_by_any_form_of_duration() -> None:
 
 
 def test_drain_through_runs_each_job_at_its_due_time(shop: Shop) -> None:
-    clock, moments = Clock(START), []
+    clock = Clock(START)
+    moments = []
 
     @shop.app.task(name="flaky", max_attempts=3)
     def flaky() -> None:
@@ -232,7 +233,9 @@ def test_drain_through_runs_each_job_at_its_due_time(shop: Shop) -> None:
 
 
 def test_drain_through_runs_jobs_when_limits_and_pauses_end(shop_anywhere: Shop) -> None:
-    clock, app, moments = Clock(START), shop_anywhere.app, []
+    clock = Clock(START)
+    app = shop_anywhere.app
+    moments = []
 
     def note(what: str) -> None:
         moments.append((what, (clock.now - START).total_seconds()))

@@ -19,7 +19,8 @@ def rota_under_test() -> Iterator[Rota]:
 
 @pytest.mark.parametrize("finished", [False, True])
 def test_outputs_match_by_their_jobs(rota_app: Rota, finished: bool) -> None:
-    app, flow = rota_app, Flow(rota_app)
+    app = rota_app
+    flow = Flow(rota_app)
     one, other = flow.square.enqueue_many([(1,), (2,)])
     job = flow.total.enqueue(outputs([one, other]), extra=one.output)
     by_name = app.send("flow.square", other.output)

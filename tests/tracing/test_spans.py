@@ -153,12 +153,14 @@ def test_a_span_has_no_secret(memory, provider, spans):
 
 
 def test_exceptions_go_to_the_logger_provider_if_there_is_one(memory, provider, spans):
-    records, logs = InMemoryLogRecordExporter(), LoggerProvider(shutdown_on_exit=False)
+    records = InMemoryLogRecordExporter()
+    logs = LoggerProvider(shutdown_on_exit=False)
     logs.add_log_record_processor(SimpleLogRecordProcessor(records))
     instrument(memory, tracer_provider=provider, logger_provider=logs)
     memory.task(name="work")(lambda: 1 / 0).enqueue()
     memory.drain()
-    [span], [record] = spans("process"), [each.log_record for each in records.get_finished_logs()]
+    [span] = spans("process")
+    [record] = [each.log_record for each in records.get_finished_logs()]
     assert (record.event_name, record.span_id, span.events) == ("messaging.process.exception", span.context.span_id, ())
     assert record.attributes["exception.type"] == "ZeroDivisionError"
     with pytest.raises(JobNotFound):

@@ -22,7 +22,8 @@ def test_a_long_outage_is_logged_ever_more_rarely(monkeypatch: pytest.MonkeyPatc
         def monotonic(self) -> float:
             return self.now
 
-    clock, interrupt = Clock(), threading.Event()
+    clock = Clock()
+    interrupt = threading.Event()
     monkeypatch.setattr(backoff, "monotonic", clock.monotonic)
     interrupt.set()
     delays = backoff.Backoff(interrupt)

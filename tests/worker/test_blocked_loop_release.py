@@ -49,7 +49,8 @@ def test_a_worker_that_stays_blocked_past_the_timeout_exits_and_blames_only_that
         gate.block()
 
     with working(app, shutdown_timeout=PATIENCE) as worker:
-        waiting, running = sound.enqueue(), plain.enqueue()
+        waiting = sound.enqueue()
+        running = plain.enqueue()
         assert began.wait(PATIENCE)
         assert plain_began.wait(PATIENCE)
         blocked = blocks.enqueue()

@@ -30,7 +30,8 @@ def test_a_job_cancelled_while_it_waits_never_starts(app: Rota) -> None:
         begun.set()
 
     with working(app, concurrency=1):
-        one, other = first.enqueue(), second.enqueue()
+        one = first.enqueue()
+        other = second.enqueue()
         assert busy.wait(PATIENCE)
         assert other.cancel() is State.CANCELLED
         go.set()
@@ -74,7 +75,8 @@ def test_jobs_on_a_queue_that_the_caller_never_named_are_cancelled(store_url: st
         with working(app, queues=["Emails-2"], concurrency=1):
             running = slow.enqueue()
             assert begun.wait(PATIENCE)
-            waiting, later = slow.using(key="a:b c").enqueue(), slow.using(delay=3600).enqueue()
+            waiting = slow.using(key="a:b c").enqueue()
+            later = slow.using(delay=3600).enqueue()
             assert stranger.cancel(waiting.id) is stranger.cancel(later.id) is State.CANCELLED
             assert stranger.cancel(running.id) is State.RUNNING
             for job in (running, waiting, later):
@@ -116,7 +118,8 @@ def test_a_task_function_that_finishes_in_spite_of_the_cancel_has_succeeded(app:
 
 def test_a_prefetched_job_that_is_cancelled_does_not_start(app: Rota) -> None:
     """Quick jobs teach the worker to claim ahead; what it holds then is cancelled behind a slow one."""
-    go, ran = threading.Event(), []
+    go = threading.Event()
+    ran = []
 
     @app.task
     def quick(number: int) -> None:

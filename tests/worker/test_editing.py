@@ -45,7 +45,8 @@ def test_a_job_that_is_moved_to_a_queue_of_the_worker_starts(quick: Task[..., An
 
 
 def test_a_held_job_with_a_greater_priority_starts_first(app: Rota) -> None:
-    go, ran = threading.Event(), list[int]()
+    go = threading.Event()
+    ran = list[int]()
 
     @app.task(concurrency=1)
     def limited(number: int) -> None:

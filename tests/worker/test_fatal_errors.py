@@ -157,7 +157,8 @@ def test_a_worker_exits_if_its_heartbeat_cannot_even_log(store_url: str) -> None
             raise ValueError("the clock stands still")
         return datetime.now(UTC)
 
-    log, full = logging.getLogger("rota"), FailingHandler()
+    log = logging.getLogger("rota")
+    full = FailingHandler()
     log.addHandler(full)
     try:
         with Rota(store_url, clock=clock) as app:

@@ -90,10 +90,12 @@ def test_jobs_run_while_history_fails_and_are_recorded_afterwards(jobs_db: Path,
 @pytest.mark.parametrize("rolled_up", [False, True])
 def test_a_batch_whose_reply_was_lost_counts_once(store_url: str, rolled_up: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     with Rota(store_url) as app:
-        history, recorder = history_of(app.store), HistoryRecorder.of(app.store, True, app.now, resends=True)
+        history = history_of(app.store)
+        recorder = HistoryRecorder.of(app.store, True, app.now, resends=True)
         assert history is not None
         assert recorder is not None
-        write, job = history.put_series, Lost("id", "greet", "mail", 1, "worker", State.QUEUED)
+        write = history.put_series
+        job = Lost("id", "greet", "mail", 1, "worker", State.QUEUED)
 
         def lose_reply(row: SeriesRow) -> int:
             write(row)

@@ -14,7 +14,8 @@ from support.workers import eventually, working
 
 @pytest.mark.parametrize("store_url", ["postgres"], indirect=True)
 def test_a_worker_closes_the_connections_that_its_jobs_have_left_idle(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    task, database = app.task(lambda: 7, name="task"), app.store._database
+    task = app.task(lambda: 7, name="task")
+    database = app.store._database
     with working(app):
         with ExitStack() as burst:
             connections = [burst.enter_context(database._pool.session(database._queries)).driver() for _ in range(3)]

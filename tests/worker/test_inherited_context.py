@@ -45,7 +45,8 @@ def test_a_change_to_the_default_decimal_context_stays_within_its_job() -> None:
         decimal.getcontext()  # as a driver does that reads a number in a thread of the worker
         return datetime.now(UTC)
 
-    memory, seen = Rota("memory://", clock=clock), []
+    memory = Rota("memory://", clock=clock)
+    seen = []
 
     @memory.task(name="round")
     def shorten() -> None:
@@ -61,7 +62,8 @@ def test_a_change_to_the_default_decimal_context_stays_within_its_job() -> None:
 
 @pytest.mark.parametrize("runner", ["drain", "drain in a coroutine", "worker", "embedded", "embedded on the loop"])
 def test_tasks_and_hooks_start_from_the_programs_variables(runner: str) -> None:
-    app, seen = Rota("memory://", context=[tenant]), []
+    app = Rota("memory://", context=[tenant])
+    seen = []
 
     def look(*_: object) -> None:
         scope = sentry_sdk.get_isolation_scope()
@@ -111,7 +113,9 @@ def test_tasks_and_hooks_start_from_the_programs_variables(runner: str) -> None:
 
 
 def test_each_job_gets_its_own_copy_of_a_pushed_flask_context() -> None:
-    web, seen, ended = flask.Flask("shop"), [], []
+    web = flask.Flask("shop")
+    seen = []
+    ended = []
     web.teardown_appcontext(ended.append)
     with Rota("memory://") as app:
 

@@ -63,7 +63,8 @@ def test_a_running_job_is_followed_to_its_end(app, go, monkeypatch):
         go.wait()
         log.warning("done")
 
-    kept, discarded = app.task(name="kept")(slow).enqueue(), app.task(name="other", job_logs="failed")(slow).enqueue()
+    kept = app.task(name="kept")(slow).enqueue()
+    discarded = app.task(name="other", job_logs="failed")(slow).enqueue()
     with working(app):
         eventually(lambda: texts(kept) == texts(discarded) == ["waiting"])
         assert "waiting" in client_of(app).get(f"/jobs/{kept.id}").text.partition('id="current"')[2]
@@ -299,7 +300,8 @@ def test_a_secret_is_hidden_whole_although_another_is_its_beginning(app):
 
 def logging_attempts(app, workers):
     """Return an attempt for each of these worker ids, whose log has its job's id."""
-    task, attempts = app.task(name="tests.task")(lambda: None), []
+    task = app.task(name="tests.task")(lambda: None)
+    attempts = []
     for worker in workers:
         attempts.append(attempt := Attempt(running(app.store, worker), task, worker))
         attempt.log = AttemptLog("all")
@@ -316,7 +318,9 @@ def test_logs_are_saved_under_the_worker_id_that_claimed_each_job(app):
 
 def test_logs_are_saved_in_several_requests_and_again_after_one_fails(app, monkeypatch):
     monkeypatch.setattr("rota.execution.logs.saver._BATCH_CHARACTERS", 100)
-    attempts, sizes, save = logging_attempts(app, [join(app.store)] * 5), [], type(app.store).save_logs
+    attempts = logging_attempts(app, [join(app.store)] * 5)
+    sizes = []
+    save = type(app.store).save_logs
 
     def fail_second(store, worker, rows):
         sizes.append(len(rows))

@@ -18,7 +18,9 @@ JOBS = 3
 
 @pytest.mark.parametrize("kind", ["hook", "hook of an async task", "resource", "async resource"])
 def test_jobs_are_spaced_out_after_a_common_wait(store_url, kind):
-    arrived, starts, released = set(), [], threading.Event()
+    arrived = set()
+    starts = []
+    released = threading.Event()
 
     with Rota(store_url) as app:
 

@@ -39,7 +39,8 @@ def test_the_log_of_a_running_job_is_still_saved_after_its_beginning_is_full(app
 
 
 def test_a_long_line_displaces_several_short_ones_by_its_bytes(app, attempt):
-    lines, long = [f"line {number}" for number in range(1, 6)], "é" * 20
+    lines = [f"line {number}" for number in range(1, 6)]
+    long = "é" * 20
     assert saved_after(app, attempt, *lines, long) == [*lines[:2], "2 lines omitted", lines[4], long]
 
 

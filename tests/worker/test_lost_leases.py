@@ -81,7 +81,8 @@ def test_a_worker_that_froze_right_after_a_heartbeat_does_not_consider_its_lease
     app: Rota, execution_log: Path, go: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It is to look for lost workers next, and its own lease has run out meanwhile."""
-    heartbeat, stood_still = SqlStore.heartbeat, threading.Event()
+    heartbeat = SqlStore.heartbeat
+    stood_still = threading.Event()
 
     @app.task(name="long")
     def long() -> None:

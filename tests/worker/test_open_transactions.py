@@ -140,7 +140,8 @@ def test_a_coroutine_finishes_its_job_unless_it_is_cancelled_before_the_commit(
                     await asyncio.Event().wait()
 
         with working(app):
-            paid, late = pay.enqueue(False), pay.using(timeout=0.05).enqueue(True)
+            paid = pay.enqueue(False)
+            late = pay.using(timeout=0.05).enqueue(True)
             assert (paid.wait(PATIENCE).status, late.wait(PATIENCE).status) == (State.SUCCEEDED, State.FAILED)
         assert "timed out" in str(late.reason)
     assert effects(postgres_url) == [paid.id]

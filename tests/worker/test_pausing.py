@@ -93,7 +93,8 @@ def test_a_pause_from_before_the_workers_start_is_honoured(app: Rota) -> None:
     def quick() -> None: ...
 
     app.pause("default")
-    job, marker = quick.enqueue(), quick.using(queue="other").enqueue()
+    job = quick.enqueue()
+    marker = quick.using(queue="other").enqueue()
     with working(app, **SELDOM):
         assert marker.wait(PATIENCE).status is State.SUCCEEDED
         assert job.refresh().status is State.QUEUED
@@ -105,7 +106,8 @@ def test_a_pause_from_before_the_workers_start_is_honoured(app: Rota) -> None:
 
 
 def test_a_busy_worker_finishes_running_jobs_and_releases_unstarted_ones(app: Rota) -> None:
-    go, begun = threading.Event(), threading.Semaphore(0)
+    go = threading.Event()
+    begun = threading.Semaphore(0)
 
     @app.task(queue="mail")
     def slow() -> None:
@@ -137,7 +139,8 @@ def test_a_busy_worker_finishes_running_jobs_and_releases_unstarted_ones(app: Ro
 
 
 def test_a_job_that_becomes_due_during_a_pause_waits_for_the_resume(app: Rota) -> None:
-    tried, go = list[int](), threading.Event()
+    tried = list[int]()
+    go = threading.Event()
 
     @app.task(queue="mail", retry=0.2, max_attempts=2)
     def fails_once() -> None:

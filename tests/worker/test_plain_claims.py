@@ -24,7 +24,8 @@ def test_only_jobs_with_a_limit_are_admitted(app: Rota, store_url: str, monkeypa
 
     monkeypatch.setattr(type(app.store), "admit", counting)
     # Slots free up on other threads, so a worker may have none when it first looks, and some a moment later.
-    claim_size, sizes = Fetcher.claim_size, iter([0])
+    claim_size = Fetcher.claim_size
+    sizes = iter([0])
     monkeypatch.setattr(Fetcher, "claim_size", lambda fetcher: next(sizes, claim_size(fetcher)))
     plain = app.task(lambda: None, name="plain")
     limited = app.task(lambda: None, name="limited", concurrency=50)

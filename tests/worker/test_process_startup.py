@@ -70,7 +70,8 @@ def test_a_stop_does_not_wait_for_an_import(endless_import: Rota) -> None:
     with working(endless_import, shutdown_timeout=3 * PATIENCE):
         job = never_imported.never_begun.enqueue()
         eventually(lambda: job.refresh().status is State.RUNNING)
-        begun, due = time.monotonic(), job.run_at
+        begun = time.monotonic()
+        due = job.run_at
     assert time.monotonic() - begun < PATIENCE
     assert (job.refresh().status, job.attempt, job.reason) == (State.QUEUED, 0, "the worker was shut down")
     assert job.run_at == due, "a job that never started keeps its position"

@@ -88,7 +88,8 @@ def test_an_absurd_retry_delay_affects_no_other_job(app: Rota, delay: object) ->
     def good() -> None: ...
 
     with working(app):
-        odd, fine = bad.enqueue(), good.enqueue()
+        odd = bad.enqueue()
+        fine = good.enqueue()
         assert fine.wait(PATIENCE).status is State.SUCCEEDED
         eventually(lambda: odd.refresh().status in (State.SCHEDULED, State.FAILED))
 
@@ -158,7 +159,9 @@ def test_a_job_of_an_unknown_task_is_released_with_backoff_and_then_fails(store_
         @app.task
         def good() -> None: ...
 
-        before, odd, after = good.enqueue(), app.send("no.such.task", 1), good.enqueue()
+        before = good.enqueue()
+        odd = app.send("no.such.task", 1)
+        after = good.enqueue()
         waits = []
         with working(app, lease=timedelta(days=30), poll=0.05):
             for job in (before, after):

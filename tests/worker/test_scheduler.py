@@ -15,7 +15,9 @@ from worker.test_store_calls import Faulty, Plan
 
 
 def test_a_worker_without_a_free_slot_still_enqueues_scheduled_runs() -> None:
-    clock, begun, go = Clock(), threading.Event(), threading.Event()
+    clock = Clock()
+    begun = threading.Event()
+    go = threading.Event()
     with Rota("memory://", clock=clock) as app:
         task = app.task(name="long")(lambda: begun.set() or go.wait(60))
         task.schedule("* * * * * *")
@@ -32,10 +34,8 @@ def test_a_worker_without_a_free_slot_still_enqueues_scheduled_runs() -> None:
 @pytest.mark.parametrize("error", [StoreUnavailable, RuntimeError])
 @pytest.mark.slow(unless="Unavailable-True|Error-False")
 def test_a_scheduled_run_that_fails_or_whose_reply_is_lost_is_one_job(error: type[Exception], after: bool) -> None:
-    clock, plan = (
-        Clock(datetime(2030, 1, 1, tzinfo=UTC)),
-        Plan(operation="enqueue_periodic", on=1, error=error("it broke"), after=after),
-    )
+    clock = Clock(datetime(2030, 1, 1, tzinfo=UTC))
+    plan = Plan(operation="enqueue_periodic", on=1, error=error("it broke"), after=after)
     with Rota("memory://", clock=clock) as app:
         app.task(name="tick")(lambda: None).schedule("* * * * * *")
         app.drain()

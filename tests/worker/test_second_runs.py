@@ -21,7 +21,8 @@ def test_only_a_job_with_saved_steps_reads_them(app: Rota, monkeypatch: pytest.M
                 current_job().step("render", int)
             raise ConnectionError("the server is down")
 
-    readers, read = set(), Journal._read
+    readers = set()
+    read = Journal._read
     monkeypatch.setattr(Journal, "_read", lambda journal, store: readers.add(journal._run.job.id) or read(journal, store))
     plain, skipping = send.enqueue(False), send.enqueue(True)
     with working(app):

@@ -30,7 +30,8 @@ def test_a_shut_out_worker_finishes_its_running_job_and_claims_no_other(
         assert began.wait(PATIENCE)  # a job that is only claimed would be released
         waiting = app.send("export")
         shut_out(app.store)
-        past_lease, shut_out_at = machine_now() + SECOND, monotonic()
+        past_lease = machine_now() + SECOND
+        shut_out_at = monotonic()
         eventually(lambda: "install a newer Rota here" in caplog.text)
         if reconnects:
             worker._dispatcher._reconciler.begin()
@@ -64,7 +65,8 @@ def test_check_does_not_report_a_shut_out_worker_as_crashed(app: Rota) -> None:
 
 
 def test_a_shut_out_worker_keeps_its_lease_until_it_leaves(store) -> None:
-    worker, id = join(store, now=machine_now()), queued(store)
+    worker = join(store, now=machine_now())
+    id = queued(store)
     claim(store, worker)
     [row] = store.workers()
     shut_out(store)

@@ -88,7 +88,8 @@ def test_every_outcome_is_written_before_the_stop_ends(app: Rota) -> None:
 
 @pytest.mark.all_stores
 def test_a_job_that_outlasts_the_shutdown_timeout_is_released_without_using_an_attempt(app: Rota) -> None:
-    begun, go = threading.Semaphore(0), threading.Event()
+    begun = threading.Semaphore(0)
+    go = threading.Event()
 
     @app.task
     def plain() -> None:

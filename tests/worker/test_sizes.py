@@ -191,7 +191,8 @@ def test_the_record_of_a_child_is_compared_whole_if_it_has_many_fields(monkeypat
 def test_pending_history_is_rolled_up_once_there_is_much_of_it(clock, monkeypatch):
     monkeypatch.setattr("rota.execution.history.recorder._MAX_PENDING", 3)
     with Rota("memory://", clock=clock) as app:
-        greet, pending = app.task(name="greet")(lambda: None), []
+        greet = app.task(name="greet")(lambda: None)
+        pending = []
         for _ in range(7):
             greet.enqueue()
             app.drain()
@@ -225,7 +226,9 @@ def test_a_rehearsal_gives_up_on_a_task_whose_jobs_hang(memory, monkeypatch):
     monkeypatch.setattr("rota.app.rehearsal._MAX_HANGS", 1)
     monkeypatch.setattr("rota.app.rehearsal._TIME_LIMIT", 0)
     monkeypatch.setattr("rota.app.rehearsal._GRACE", 0)
-    began, go_on, threads = threading.Event(), threading.Event(), []
+    began = threading.Event()
+    go_on = threading.Event()
+    threads = []
     result = _Thread.result
     monkeypatch.setattr(_Thread, "result", lambda thread, timeout: began.wait(PATIENCE) and result(thread, timeout))
 
@@ -323,7 +326,8 @@ def test_jobs_that_a_removed_limit_holds_are_requeued_in_bounded_rounds(memory, 
     sync = memory.task(name="sync", concurrency=Limit(1, key=lambda shop: shop))(lambda shop: None)
     sync.enqueue_many([(shop,) for shop in "aabbcc"])
     admitted(memory, slots=6)
-    worker, held = joined(memory, tasks=["sync"]), []
+    worker = joined(memory, tasks=["sync"])
+    held = []
     for _ in range(3):
         held.append(len(memory.jobs(status="held")))
         requeue_held(memory.store, worker, None)

@@ -107,7 +107,9 @@ def test_a_job_starts_only_within_its_lease_and_its_reserved_time(slots, attempt
 
 
 def test_a_hung_retry_policy_is_replaced_only_for_its_own_task(slots):
-    seconds, called, release = [1000], threading.Event(), threading.Event()
+    seconds = [1000]
+    called = threading.Event()
+    release = threading.Event()
 
     def hang(*_):
         called.set()

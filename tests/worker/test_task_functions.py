@@ -113,7 +113,8 @@ def test_any_exception_of_a_plain_task_function_fails_the_job_and_spares_the_wor
     def good() -> None: ...
 
     with working(app, concurrency=1):
-        failed, done = bad.enqueue().wait(PATIENCE), good.enqueue().wait(PATIENCE)
+        failed = bad.enqueue().wait(PATIENCE)
+        done = good.enqueue().wait(PATIENCE)
     assert (failed.status, failed.attempt) == (State.FAILED, 1)
     assert failed.reason
     assert done.status is State.SUCCEEDED
@@ -131,7 +132,8 @@ def test_any_exception_of_a_coroutine_fails_the_job_and_spares_the_worker(app: R
     async def good() -> None: ...
 
     with working(app, concurrency=1):
-        failed, done = bad.enqueue().wait(PATIENCE), good.enqueue().wait(PATIENCE)
+        failed = bad.enqueue().wait(PATIENCE)
+        done = good.enqueue().wait(PATIENCE)
     assert (failed.status, failed.attempt) == (State.FAILED, 1)
     assert failed.reason
     assert done.status is State.SUCCEEDED
@@ -153,7 +155,8 @@ def test_an_exception_in_a_coroutines_child_task_does_not_end_the_loop(app: Rota
         await asyncio.sleep(0)
 
     with working(app, concurrency=1):
-        failed, done = bad.enqueue().wait(PATIENCE), good.enqueue().wait(PATIENCE)
+        failed = bad.enqueue().wait(PATIENCE)
+        done = good.enqueue().wait(PATIENCE)
     assert failed.status is State.FAILED
     assert done.status is State.SUCCEEDED
 
@@ -164,7 +167,8 @@ def test_an_exception_in_a_coroutines_child_task_does_not_end_the_loop(app: Rota
 @pytest.mark.full(unless="exit 0|interrupt|leave|kill")
 def test_any_exit_of_an_isolated_task_function_fails_the_job_and_spares_the_worker(isolated: Rota, how: str) -> None:
     with working(isolated, concurrency=1):
-        failed, done = isolated_tasks.end_by.enqueue(how).wait(PATIENCE), isolated_tasks.process_id.enqueue().wait(PATIENCE)
+        failed = isolated_tasks.end_by.enqueue(how).wait(PATIENCE)
+        done = isolated_tasks.process_id.enqueue().wait(PATIENCE)
     assert (failed.status, failed.attempt) == (State.FAILED, 1)
     assert failed.reason
     assert ("worker lost" in failed.reason) == (how in ("leave", "kill"))
@@ -263,7 +267,8 @@ def test_a_jobs_duration_does_not_include_the_wait_for_a_slot(app: Rota) -> None
     def second() -> None: ...
 
     with working(app, concurrency=1):
-        one, other = first.enqueue(), second.enqueue()
+        one = first.enqueue()
+        other = second.enqueue()
         assert begun.wait(PATIENCE)
         threading.Event().wait(0.5)
         gone = time.monotonic()

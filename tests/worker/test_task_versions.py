@@ -83,7 +83,8 @@ def begun(app: Rota, **options: Any) -> Any:
 @pytest.mark.slow(unless="sqlite|redis")
 def test_a_job_goes_on_with_the_version_that_it_began_with(deploy: Deploy, calls: list[str]) -> None:
     old, new = deploy(1), deploy(2)
-    waiting, unbegun = begun(old), old.tasks["onboard"].enqueue()
+    waiting = begun(old)
+    unbegun = old.tasks["onboard"].enqueue()
     assert waiting.row.version is None
     calls.clear()
     new.drain()
@@ -168,7 +169,8 @@ def test_explain_and_the_check_name_a_job_that_no_worker_can_run(deploy: Deploy,
     ("retry", "version"), [({}, 1), ({"from_step": "wait"}, 1), ({"from_step": "welcome"}, 2), ({"fresh": True}, 2)]
 )
 def test_a_job_that_starts_over_gets_the_current_version(deploy: Deploy, retry: dict[str, Any], version: int) -> None:
-    job, new = begun(deploy(1)), deploy(2)
+    job = begun(deploy(1))
+    new = deploy(2)
     job.retry()
     new.drain()
     assert job.refresh().row.version == 1

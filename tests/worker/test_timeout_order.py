@@ -30,7 +30,8 @@ def await_delay(worker: Worker[Rota]) -> None:
 
 @pytest.mark.parametrize("kind", ["sync", "to_thread"])
 def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: StartTimeout, kind: str) -> None:
-    go, saved = threading.Event(), []
+    go = threading.Event()
+    saved = []
 
     def save(version: int) -> None:
         if version == 1:
@@ -56,7 +57,9 @@ def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: Sta
 
 @pytest.mark.all_stores
 def test_a_job_that_waits_for_its_thread_frees_its_permit_for_other_sequences(app: Rota, start_timeout: StartTimeout) -> None:
-    begun, go, paid = threading.Event(), threading.Event(), []
+    begun = threading.Event()
+    go = threading.Event()
+    paid = []
 
     @app.task(timeout=0.01, concurrency=1, max_attempts=1)
     def pay(amount: int) -> None:
@@ -80,7 +83,9 @@ def test_a_job_that_waits_for_its_thread_frees_its_permit_for_other_sequences(ap
 def test_a_late_transaction_is_rolled_back_and_a_burst_waits_for_the_sequence(
     tmp_path: Path, start_timeout: StartTimeout
 ) -> None:
-    go, events, path = threading.Event(), [], tmp_path / "shop.db"
+    go = threading.Event()
+    events = []
+    path = tmp_path / "shop.db"
     with Rota(f"sqlite:///{path}") as app:
 
         @app.transaction

@@ -106,7 +106,8 @@ def test_a_hung_retry_function_gives_the_default_delay_and_frees_the_slot(
 def test_a_hung_retry_function_is_not_called_again_until_it_returns(
     app: Rota, go: threading.Event, monkeypatch: pytest.MonkeyPatch, start_timeout: StartTimeout
 ) -> None:
-    asked, end = list[int](), threading.Event()
+    asked = list[int]()
+    end = threading.Event()
 
     def ask(attempt: int, error: BaseException) -> float:
         asked.append(attempt)

@@ -157,7 +157,8 @@ def joined_by_thread(frames: Sequence[FrameType]) -> list[Any] | None:
 
 def raise_in_task(task: Any, error: BaseException) -> None:
     """If a task is in `asyncio.wait` or `gather`, make that raise. It could return although one of its futures raises."""
-    frames, waiter = task_frames(task), task._fut_waiter
+    frames = task_frames(task)
+    waiter = task._fut_waiter
 
     def throw() -> None:
         if not waiter.done():

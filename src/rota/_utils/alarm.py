@@ -31,7 +31,8 @@ def raising_after(seconds: float, error: Callable[[], BaseException]) -> Iterato
     if threading.current_thread() is not threading.main_thread():
         yield
         return
-    target, over = threading.get_ident(), threading.Event()
+    target = threading.get_ident()
+    over = threading.Event()
     due = armed = False
     fragile: FrameType | None = None
 

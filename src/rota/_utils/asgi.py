@@ -20,7 +20,8 @@ def mounted(scope: Scope) -> Scope:
     """
     if not scope.get("raw_path"):
         return scope
-    sent, root = unquote(scope["raw_path"].partition(b"?")[0].decode("latin-1")), scope.get("root_path", "")
+    sent = unquote(scope["raw_path"].partition(b"?")[0].decode("latin-1"))
+    root = scope.get("root_path", "")
     route = f"/{scope['path'].strip('/')}".rstrip("/")
     if sent == scope["path"] or not sent.rstrip("/").endswith(route):
         return scope

@@ -42,7 +42,8 @@ class ProgressBar:
             self._bar.stop()
 
     def _draw(self) -> None:
-        total, failed = "" if self._total is None else f" of {self._total:,}", self._failed
+        total = "" if self._total is None else f" of {self._total:,}"
+        failed = self._failed
         text = f"{self._label}: {self._done:,}{total} done{f', {failed:,} failed' if failed else ''}"
         text += f"; {self._note}" if self._note else ""
         if self._in_notebook:

@@ -128,12 +128,14 @@ def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[
     """Return a function that sleeps once under asyncio or Trio, and one with which any thread can end that sleep."""
     trio = _running_trio() if running_loop() is None else None
     if trio is not None:
-        event, call_soon = trio.Event(), trio.lowlevel.current_trio_token().run_sync_soon
+        event = trio.Event()
+        call_soon = trio.lowlevel.current_trio_token().run_sync_soon
     else:
         import asyncio
 
         loop = asyncio.get_running_loop()
-        event, call_soon = asyncio.Event(), loop.call_soon_threadsafe
+        event = asyncio.Event()
+        call_soon = loop.call_soon_threadsafe
 
     async def sleep(seconds: float) -> None:
         if trio is not None:

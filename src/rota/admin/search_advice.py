@@ -28,7 +28,9 @@ def advise(store: Store, search: Search, *, now: Micros | None, redactor: Redact
     terms = typed_terms(search.query or "")
     if len(terms) == 1:
         return Advice(terms, True, looser_queries(terms, terms))
-    unmatched, is_complete, deadline = [], True, monotonic() + _SECONDS
+    unmatched = []
+    is_complete = True
+    deadline = monotonic() + _SECONDS
     for term in terms:
         if monotonic() >= deadline:
             is_complete = False

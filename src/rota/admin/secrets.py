@@ -62,7 +62,8 @@ def shown_fair_keys(
 
     The other keys are hidden if one of the queue's `tasks` declares a secret key, or one of its oldest due jobs has one.
     """
-    store, due = previews(store), Filter((State.QUEUED, State.HELD), queue)
+    store = previews(store)
+    due = Filter((State.QUEUED, State.HELD), queue)
     shown: dict[str, str] = {}
     before = None
     for _ in range(_MAX_PAGES):

@@ -27,7 +27,9 @@ Change = Callable[[Store, Sequence[str]], list[Changed]]
 
 def apply(client: ClientProtocol, connection: object, move: Transition, ids: Sequence[str], change: Change) -> list[Changed]:
     """Make a change in this connection's transaction. If the store is elsewhere, return what its commit is expected to do."""
-    store, adapter, ids = client.app._core.lazy_store.open_for_transaction(), any_adapter(connection), check_ids(ids)
+    store = client.app._core.lazy_store.open_for_transaction()
+    adapter = any_adapter(connection)
+    ids = check_ids(ids)
     if (joined := joined_store(client, connection, ids)) is not None:
         return change(joined, ids)
     states = {job.id: State.QUEUED for each in pending_inserts(adapter) if not each.done for job in each.jobs}
@@ -62,11 +64,9 @@ def joined_store(
     Raises `ConfigError` if the change could only be made at once, so that a rollback would not undo it. `what` names
     the change for that error.
     """
-    scope, store, adapter = (
-        ConnectionScope.of(client),
-        client.app._core.lazy_store.open_for_transaction(),
-        any_adapter(connection),
-    )
+    scope = ConnectionScope.of(client)
+    store = client.app._core.lazy_store.open_for_transaction()
+    adapter = any_adapter(connection)
     has_callbacks = hasattr(adapter, "after_commit")
 
     def cancel(*running: str) -> None:

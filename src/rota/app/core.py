@@ -128,7 +128,8 @@ class Core:
         redactor: redaction.Redactor | None = None,
     ) -> list[admin.Problem]:
         """Return the store's problems; see `Rota.check`."""
-        ignored, waits = health_rules.ignored_names(ignore), wait_limits.WaitLimits.parse(max_wait)
+        ignored = health_rules.ignored_names(ignore)
+        waits = wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
         found = admin.check.check(
             self.admin_store, waits, self._app.now(), pause, self.schedule_registry, ignored, long_lived=long_lived
@@ -166,7 +167,8 @@ class Core:
         in_test = self.client.test_transactions is not None or self.lazy_store.url.startswith("memory:")
         clocks = inline.Clocks(app.now, None if now is None else timestamp_of(now, "now"))
         restore = None if self.propagator is None else self.propagator.unpack
-        served, store = check_queues(queues), app.store
+        served = check_queues(queues)
+        store = app.store
         declares_fair = "limits" in store.capabilities and any(task.fair is not None for task in app.tasks.values())
         return inline.InlineConfig(
             store,

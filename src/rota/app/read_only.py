@@ -31,7 +31,8 @@ def read_only(app: Rota) -> Iterator[None]:
     """Within the block, refuse the app's writes. Raises `SchemaMismatch` if opening its store would migrate it."""
     if not app.eager and not app._core.lazy_store.is_open and any(not each.concurrent_sql for each in app.pending()):
         raise SchemaMismatch("the store needs a migration, and a rehearsal changes nothing: run `rota migrate` first")
-    own, view = app._core.lazy_store, cast(Store, _ReadOnlyStore(app.store))
+    own = app._core.lazy_store
+    view = cast(Store, _ReadOnlyStore(app.store))
     app._core.lazy_store = LazyStore(own.url, own.options, lambda: view)
     try:
         yield

@@ -70,7 +70,8 @@ class TaskFactory:
         check_function(function)
         options = given
         if layers := [each.options for each in defaults if each is not None]:
-            is_coroutine, is_batch = is_coroutine_function(function), is_item_function(function)
+            is_coroutine = is_coroutine_function(function)
+            is_batch = is_item_function(function)
             options = inheritance.with_defaults(given, layers, is_coroutine=is_coroutine, is_batch=is_batch)
         try:
             task = self._maker(options)(client, function)
@@ -125,7 +126,8 @@ class TaskFactory:
 
         def make(client: Client, function: Callable[..., Any]) -> Task[..., Any, Any]:
             name = check_name("task", name_of(function) if chosen.name is None else chosen.name)
-            is_coroutine, soft_timeout = is_coroutine_function(function), None
+            is_coroutine = is_coroutine_function(function)
+            soft_timeout = None
             if chosen.soft_timeout is not None:
                 soft_timeout = check_soft_timeout(
                     chosen.soft_timeout, timeout, isolated=chosen.isolated, is_coroutine=is_coroutine

@@ -72,7 +72,8 @@ def _refusal(method: str, connection: object) -> ConfigError:
 
 
 def _defer(client: ClientProtocol, connection: object, method: str, write: Callable[[], object]) -> None:
-    lazy_store, adapter = client.app._core.lazy_store, any_adapter(connection)
+    lazy_store = client.app._core.lazy_store
+    adapter = any_adapter(connection)
     adapter.after_commit(DeferredCall(lazy_store.open_for_transaction(), adapter, f"call of {method} had no effect", write))
     lazy_store.open_for_transaction()  # under Django's `TestCase`, this makes the write
 

@@ -71,7 +71,8 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
                 if _TASK in each.tasks and each.lease_until > now
             ):
                 celery.set_current()
-                name, due = json.loads(job.args)["name"], to_datetime(scheduled[1])
+                name = json.loads(job.args)["name"]
+                due = to_datetime(scheduled[1])
                 with django_connections.renewed():
                     _send_once(url, job.id, partial(send_runs, name, due, to_datetime(now), timedelta(0)))
         except Exception as error:  # noqa: BLE001  # the application's code may raise anything
@@ -87,7 +88,8 @@ def declare(celery: Any, rota: Rota, url: str, queue: str | None) -> None:
 
 def _send_once(url: str, job: str, send: Callable[[], None]) -> bool:
     """Send a job's run unless it has been sent. Return false while another thread or worker is sending it."""
-    values, key = values_at(url), f"beat:{job}"
+    values = values_at(url)
+    key = f"beat:{job}"
     if not values.add(key, b"sending", _SENDING_KEPT):
         return values.get([key]) == [b"sent"]
     try:
@@ -130,8 +132,10 @@ def _runs(when: Any, due: datetime | None) -> list[datetime | None]:
     """Return the times of the runs that one job sends. For an interval with a fraction, it sends them a second ahead."""
     if due is None or type(when) is not schedules.schedule or when.seconds % 1 == 0:
         return [None]
-    interval, start = when.run_every // _MICROSECOND, (int(due.timestamp()) + 1) * 10**6
-    first, end = start + -start % interval, start + max(1, int(when.seconds)) * 10**6
+    interval = when.run_every // _MICROSECOND
+    start = (int(due.timestamp()) + 1) * 10**6
+    first = start + -start % interval
+    end = start + max(1, int(when.seconds)) * 10**6
     return [datetime.fromtimestamp(each / 10**6, UTC) for each in range(first, end, interval)]
 
 

@@ -124,7 +124,8 @@ def pool_differences(celery: Any, pool: str, autoscale: Sequence[int] | None = N
         )
     if autoscale:
         yield f"--autoscale keeps {autoscale[1]} processes, starts up to {autoscale[0]} on demand, and does not scale down"
-    conf, tasks = celery.conf, celery.tasks.values()
+    conf = celery.conf
+    tasks = celery.tasks.values()
     if pool != "prefork":
         if not patched and (conf.task_time_limit or any(task.time_limit for task in tasks)):
             how = "stops its task, unlike in Celery" if pool == "solo" else "fails its task but cannot stop its thread"

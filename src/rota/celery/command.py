@@ -74,7 +74,9 @@ def check(ctx: click.Context, /, **flags: Any) -> None:
         raise click.UsageError(f"{' '.join(ctx.args)} is neither a flag nor a setting of the worker") from error
     failures = _start_up(celery, flags["include"] or ())
     pool.apply_time_limits(celery, flags["time_limit"], flags["soft_time_limit"])
-    kind, with_beat, scheduler = checks.pool_name(flags["pool"]), bool(flags["beat"]), flags["scheduler"]
+    kind = checks.pool_name(flags["pool"])
+    with_beat = bool(flags["beat"])
+    scheduler = flags["scheduler"]
     patched = kind == "gevent" and ctx.get_parameter_source("pool") is ParameterSource.COMMANDLINE
     refused = [*failures, *checks.refusals(celery, kind, with_beat=with_beat, scheduler=scheduler)]
     lines = [
@@ -138,7 +140,8 @@ def move(ctx: click.Context, source: str | None, target: str | None, queues: str
     """Move waiting tasks between another broker and Rota, after stopping the old workers. Exits with 1 if any are left."""
     if (source is None) == (target is None):
         raise click.UsageError("pass either --from or --to")
-    celery, names = ctx.obj.app, [name.strip() for name in queues.split(",") if name.strip()]
+    celery = ctx.obj.app
+    names = [name.strip() for name in queues.split(",") if name.strip()]
     celery.loader.init_worker()
     celery.finalize(auto=True)
     celery.set_current()

@@ -98,7 +98,8 @@ class TracedMessage:
         self.check()
 
     def _was_rescued(self) -> bool:
-        attempt, now = self._attempt, monotonic()
+        attempt = self._attempt
+        now = monotonic()
         if attempt.ending_until or attempt.ended is not None or now < self._checked_at + _CLAIM_TRUSTED_FOR:
             return False
         try:

@@ -211,13 +211,12 @@ class Control:
     def _tasks_of(self, workers: Sequence[WorkerRow], method: str, arguments: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         """Only a worker knows which of its jobs have started. All jobs of a worker that does not tell count as active."""
         replies = mailbox.ask(self._url, [each.id for each in workers if self._has_mailbox(each)], HELD_JOBS, {})
-        jobs, safe = (
-            list(self.jobs([State.RUNNING, *[State.SCHEDULED] * (method == "query_task")])),
-            bool(arguments.get("safe")),
-        )
+        jobs = list(self.jobs([State.RUNNING, *[State.SCHEDULED] * (method == "query_task")]))
+        safe = bool(arguments.get("safe"))
         everyone = self.workers() if method == "query_task" else []
         for worker in workers:
-            held, listed = replies.get(worker.id, {}).get("jobs"), []
+            held = replies.get(worker.id, {}).get("jobs")
+            listed = []
             for job, found in jobs:
                 started: float | None = None
                 if job.status is State.SCHEDULED:
@@ -240,7 +239,8 @@ class Control:
 
     def _scheduled(self, _: Mapping[str, Any]) -> Reply:
         """Report each job with a countdown once, for the first worker of its queue."""
-        jobs, workers = list(self.jobs([State.SCHEDULED])), self.workers()
+        jobs = list(self.jobs([State.SCHEDULED]))
+        workers = self.workers()
         return lambda worker: [
             {"eta": job.run_at.isoformat(), "priority": job.priority, "request": self._info(job, found, worker)}
             for job, found in jobs

@@ -58,7 +58,8 @@ def revoked(request: Any, **how: Any) -> None:
 
 def _call(request: Any) -> dict[str, str]:
     """A task can end without having been received, so the events of such ends name it too."""
-    args, kwargs = request.argsrepr or saferepr(request.args), request.kwargsrepr or saferepr(request.kwargs)
+    args = request.argsrepr or saferepr(request.args)
+    kwargs = request.kwargsrepr or saferepr(request.kwargs)
     return {"name": request.name, "args": args, "kwargs": kwargs}
 
 

@@ -27,7 +27,9 @@ def are_threads() -> bool:
 def stoppable(attempt: Attempt) -> Iterator[None]:
     """Raise `Ended` in the block, when it next yields, if the attempt is interrupted."""
     gevent = import_module("gevent")
-    greenlet, loop, inside = gevent.getcurrent(), gevent.get_hub().loop, True
+    greenlet = gevent.getcurrent()
+    loop = gevent.get_hub().loop
+    inside = True
 
     def throw() -> None:
         if inside:
@@ -70,7 +72,8 @@ def _is_late(worker: Worker) -> bool:
 
 
 def _renew(worker: Worker, store: Store) -> None:
-    registration, before = worker._registration, monotonic()
+    registration = worker._registration
+    before = monotonic()
     id = registration.id
     if store.heartbeat(id, [], worker.app.now()).alive and registration.owns(id):
         registration.renewed_at = before

@@ -24,7 +24,8 @@ def answer(controller: Any, worker: Worker, queues: Sequence[str], method: str, 
     if method == "stats":
         return _stats(controller, worker)
     if method == "active_queues":
-        declared, queues = celery.amqp.queues, () if worker._registration.quiet else queues
+        declared = celery.amqp.queues
+        queues = () if worker._registration.quiet else queues
         return [declared[name].as_dict(recurse=True) if name in declared else {"name": name} for name in queues]
     if method not in ("registered", "conf", "report", "clock") and not is_custom(method):
         raise LookupError(f"the worker has no control command {method!r}")

@@ -21,9 +21,12 @@ _SHUTDOWN_KEPT = 3600.0
 
 def ask(url: str, workers: Sequence[str], method: str, arguments: Mapping[str, Any]) -> dict[str, Any]:
     """Return the replies of the workers with these ids, if they arrive in time. A worker takes one command at a time."""
-    values, ticket, deadline = values_at(url), uuid4().hex, time.monotonic() + _TIMEOUT
+    values = values_at(url)
+    ticket = uuid4().hex
+    deadline = time.monotonic() + _TIMEOUT
     command = json.dumps([ticket, method, arguments]).encode()
-    unsent, replies = list(workers), dict[str, Any]()
+    unsent = list(workers)
+    replies = dict[str, Any]()
     while (waiting := [each for each in workers if each not in replies]) and time.monotonic() < deadline:
         unsent = [each for each in unsent if not values.add(f"command:{each}", command, _TIMEOUT)]
         time.sleep(POLL_INTERVAL / 10)

@@ -87,7 +87,8 @@ class Message(msgspec.Struct, frozen=True):
         """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them."""
         headers = {name: value for name, value in self.headers.items() if value != _DEFAULTS.get(name, ...)}
         envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
-        parts, custom = self._json_parts(), [isinstance(headers.get(name), CustomSummary) for name in HEADERS]
+        parts = self._json_parts()
+        custom = [isinstance(headers.get(name), CustomSummary) for name in HEADERS]
         if parts and not any(custom):
             args, kwargs, embed = parts
             if embed != _NO_CALLBACKS:

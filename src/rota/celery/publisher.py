@@ -101,9 +101,11 @@ def persist(write: Callable[[], _T]) -> _T:
 
 def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
     attempts = attempts_of(task_named(url, message.task))
-    rota, priority = client(url, settings.max_payload), _priority(message.priority, settings)
+    rota = client(url, settings.max_payload)
+    priority = _priority(message.priority, settings)
     call = _call(rota, message.task, queue, priority, message.time_limit, attempts)
-    eta, connection = message.eta, _transaction(settings.transaction)
+    eta = message.eta
+    connection = _transaction(settings.transaction)
     if eta is not None or connection is not None:
         call = call.using(run_at=eta, connection=connection)
     call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in message.arguments().items()})

@@ -110,7 +110,9 @@ class Reporter:
 
     def _report_notice(self, notice: Notice, now: Micros) -> bool:
         """Return whether nothing is left of the notice."""
-        store, values, lock = store_at(self._url), values_at(self._url), f"{notice.key}:lock"
+        store = store_at(self._url)
+        values = values_at(self._url)
+        lock = f"{notice.key}:lock"
         if not values.add(lock, b"taken", _LOCK_KEPT):
             return False
         endings = celery_jobs.endings_of(store, notice)
@@ -182,7 +184,8 @@ class Reporter:
 
 def failed_with(job: str, message: Message, error: BaseException, *, running: bool = False, claimed: bool = False) -> Ending:
     """Return the ending of a job whose task must fail with this error."""
-    kind, args = type(error), ensure_serializable(error.args, json.dumps)
+    kind = type(error)
+    args = ensure_serializable(error.args, json.dumps)
     stored = json.dumps({"exc_module": kind.__module__, "exc_type": kind.__qualname__, "exc_message": args})
     return Ending(job, arguments_of(message), running, lost=repr(error), error=stored, claimed=claimed)
 

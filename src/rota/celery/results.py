@@ -105,7 +105,8 @@ class Backend(KeyValueStoreBackend):  # type: ignore[misc]
 
         It does not poll early: a caller that waits for a chord's header could then forget the results before the body has them.
         """
-        ids, on_interval = set(task_ids), options.get("on_interval")
+        ids = set(task_ids)
+        on_interval = options.get("on_interval")
         if (on_message := options.get("on_message")) is not None:
             options["on_interval"] = self._watching(list(ids), on_message, on_interval)
         yield from islice(super().get_many(ids, *args, **options), len(ids))

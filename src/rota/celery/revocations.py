@@ -52,7 +52,8 @@ class Revocations:
 
     def recent(self) -> list[str]:
         """Return the ids that were revoked in the last three hours."""
-        values, ids = values_at(self._url), set[str]()
+        values = values_at(self._url)
+        ids = set[str]()
         newest = int(values.get([_RECENT])[0] or 0) + _PAGE // 2  # a slower sender may have stored its number last
         for last in range(newest, 0, -_PAGE):
             calls = values.get([f"{_RECENT}:{number}" for number in range(last, max(0, last - _PAGE), -1)])

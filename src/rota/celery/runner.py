@@ -111,7 +111,8 @@ class Runner:
         if (task := self._celery.tasks.get(job.task)) is None:
             yield None
             return
-        revocations, revoked = revocations_at(self._url), None
+        revocations = revocations_at(self._url)
+        revoked = None
         with suppress(Exception):  # the pool process reports an unreadable message, or an unavailable store
             revoked = revocations.may_exist() and revocations.cover(_message_of(task, job.arguments), job.enqueued_at)
         if signals.task_received.receivers and revoked is False:
@@ -168,7 +169,8 @@ class Runner:
         )
 
     def _run(self, task: Any, arguments: Mapping[str, Any]) -> None:
-        job, first = current_job(), _message_of(task, arguments)
+        job = current_job()
+        first = _message_of(task, arguments)
         revoked = None
         if (findings := this_process.given) is not None:
             revoked = findings[0]
@@ -274,7 +276,8 @@ class Runner:
         except BaseException as error:  # such as the task's `SystemExit`, which the tracer lets through
             run.claim_end()
             failure = error if isinstance(error, Exception) else WorkerLostError(f"Worker exited prematurely: {error!r}.")
-            job, redeliver = current_job(), task.acks_late and task.reject_on_worker_lost
+            job = current_job()
+            redeliver = task.acks_late and task.reject_on_worker_lost
             if isinstance(error, SystemExit) and redeliver and job.attempt < job.max_attempts:
                 raise Retry(0, str(failure)) from error
             self._fail(message, request, failure)
@@ -326,7 +329,8 @@ class Runner:
         if failure.lost:  # the job may be another application's
             self._leave_notice(job, Ending(job.id, msgspec.json.encode(arguments).decode(), lost=failure.reason))
             return
-        task, error = self._celery.tasks.get(job.task), failure.error
+        task = self._celery.tasks.get(job.task)
+        error = failure.error
         # No exception comes from a pool process, whose tracer has reported it, or from a shutdown, which nothing has.
         if task is not None and (failure.type != "Interrupted" if error is None else _RAISED_BY_RUN in vars(error)):
             self._forget_retry(job, State.FAILED)
@@ -336,7 +340,8 @@ class Runner:
                 self._rota.retry(job.id)
                 log.error("%s did not start, because no pool process loaded the application: it is queued again", job.task)
                 return
-        message, claimed = Message.of(arguments), False
+        message = Message.of(arguments)
+        claimed = False
         reported: Exception = WorkerLostError(failure.reason)
         if task is None:
             reported = NotRegistered(job.task)

@@ -38,15 +38,18 @@ class Moved(msgspec.Struct):
 
 def from_broker(celery: Any, broker: str, queues: Sequence[str], state_files: Sequence[str] = ()) -> Moved:
     """Enqueue the broker's messages as jobs. `state_files` are the `--statedb` files of Celery's workers."""
-    url, moved = required_url(celery), Moved()
+    url = required_url(celery)
+    moved = Moved()
     if (old := store_url(broker)) is not None:
         moved.done["results, revocations and retries copied; `rota move` copies the jobs"] = _copy_values(old, url)
         return moved
     if (configured := celery.conf.worker_state_db) and dbm.whichdb(configured):
         state_files = [*state_files, configured]
-    revoked, queues = _revoked_in(state_files), queues or configured_queues(celery)
+    revoked = _revoked_in(state_files)
+    queues = queues or configured_queues(celery)
     with _connect(celery, broker) as connection:
-        source, others = broker_of(celery, connection, queues), []
+        source = broker_of(celery, connection, queues)
+        others = []
         source.prepare()
         for name in queues:
             for found in source.messages(name):
@@ -66,8 +69,10 @@ def from_broker(celery: Any, broker: str, queues: Sequence[str], state_files: Se
 
 def to_broker(celery: Any, broker: str, queues: Sequence[str]) -> Moved:
     """Publish the waiting Celery jobs to the broker, and cancel them."""
-    url, moved = required_url(celery), Moved()
-    control, store = Control(url, settings_of(celery.conf.broker_transport_options)), store_at(url)
+    url = required_url(celery)
+    moved = Moved()
+    control = Control(url, settings_of(celery.conf.broker_transport_options))
+    store = store_at(url)
     if workers := control.workers():
         raise ConfigError(f"the worker {workers[0].name} could run a task that is being moved: stop Rota's workers first")
     with _connect(celery, broker) as connection:
@@ -131,7 +136,8 @@ def _revoked_in(state_files: Iterable[str]) -> set[str]:
 
 def _copy_values(source: str, target: str) -> int:
     """Copy what the target lacks, so that a second run overwrites nothing newer. Return how many values that were."""
-    values, copied = values_at(target), 0
+    values = values_at(target)
+    copied = 0
     for key, value, keep in values_at(source).dump():
         if values.get([key]) == [None]:
             values.set(key, value, keep)

@@ -46,7 +46,9 @@ class Channel(virtual.Channel):  # type: ignore[misc]
         """The queues that are bound to the events, each with its routing keys."""
 
     def basic_publish(self, message: dict[str, Any], exchange: str, routing_key: str, **_: Any) -> None:
-        headers, properties, body = message["headers"], message["properties"], ensure_bytes(message["body"])
+        headers = message["headers"]
+        properties = message["properties"]
+        body = ensure_bytes(message["body"])
         content = message["content-type"], message["content-encoding"]
         if exchange.endswith(_CONTROL) and exchange.startswith("reply."):
             self._inplace_augment_message(message, exchange, routing_key)

@@ -228,7 +228,8 @@ class Describer:
 
     def _model(self, schema: Any, inner: Any, depth: float) -> Shape:
         """Describe a model, a dataclass or a `TypedDict` that Pydantic reads. `inner` has its fields."""
-        config, declared = schema.get("config", {}), inner["fields"]
+        config = schema.get("config", {})
+        declared = inner["fields"]
         fields, optional = {}, []
         computed = [each[key] for each in inner.get("computed_fields", ()) for key in ("property_name", "alias") if key in each]
         aliases: dict[str, str | None] = dict.fromkeys(computed)
@@ -308,7 +309,8 @@ class Checker:
                     for name, item in _ENTRIES.decode(raw).items():
                         yield from self.mismatches(shape.parts[0], item, f"{path}[{brief(name)}]")
                 case "object":
-                    entries, aliases = _ENTRIES.decode(raw), dict(zip(shape.names, shape.values, strict=True))
+                    entries = _ENTRIES.decode(raw)
+                    aliases = dict(zip(shape.names, shape.values, strict=True))
                     for name, item in entries.items():
                         if (field := aliases.get(name, name)) in shape.fields:
                             yield from self.mismatches(shape.fields[field], item, f"{path}.{name}")

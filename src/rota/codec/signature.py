@@ -156,7 +156,8 @@ class Signature:
 
         An argument that is the same in the `stored` payload may have unknown fields, because a deploy may have removed them.
         """
-        call, schema = self.decode(text), self._schema or self._resolve()
+        call = self.decode(text)
+        schema = self._schema or self._resolve()
         if text.count("{") == 1 and not self._varkw(schema):  # it has no object that could have a field
             return call
         args, kwargs = split_payload(text, lambda slot: None)
@@ -431,7 +432,8 @@ class Signature:
         if kinds == schema.exact_types and len(payload) <= _SAFE_LENGTH:
             return
         try:
-            decoded, decode_error = schema.decoder.decode(payload), None
+            decoded = schema.decoder.decode(payload)
+            decode_error = None
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             decoded, decode_error = None, error
         if decode_error is not None:

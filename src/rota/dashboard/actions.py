@@ -82,13 +82,16 @@ def _form_lock(store: Store) -> Iterator[None]:
     if (table := series_table(store)) is None:
         yield
         return
-    own, series = SeriesRow(FORM_LOCK, 0, new_id()), [SeriesRange(FORM_LOCK)]
-    holder, since = None, monotonic()
+    own = SeriesRow(FORM_LOCK, 0, new_id())
+    series = [SeriesRange(FORM_LOCK)]
+    holder = None
+    since = monotonic()
     while not table.swap(holder if monotonic() - since > _LOCK_SECONDS else None, own, [], []):
         time.sleep(_POLL_SECONDS)
         _, rows = table.read(series)
         if (current := rows[0].data if rows else None) != holder:
-            holder, since = current, monotonic()
+            holder = current
+            since = monotonic()
     try:
         yield
     finally:

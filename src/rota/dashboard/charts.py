@@ -113,7 +113,8 @@ def bars(values: Sequence[int], scale: Sequence[int]) -> str:
     >>> bars([0, 2], [4, 2])
     'M60.0 24v-12.0h45.0V24z'
     """
-    width, top = 120 / max(1, len(values)), max(scale, default=0) or 1
+    width = 120 / max(1, len(values))
+    top = max(scale, default=0) or 1
     return "".join(
         f"M{index * width:.1f} 24v-{max(1.5, 24 * value / top):.1f}h{width * 0.75:.1f}V24z"
         for index, value in enumerate(values)

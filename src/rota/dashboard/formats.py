@@ -129,7 +129,9 @@ def _iso(micros: Micros) -> str:
 
 def _substitute(pattern: re.Pattern[str], text: str, replace: Callable[[re.Match[str]], Markup]) -> Markup:
     """Replace the matches with markup, and escape the rest."""
-    text, parts, end = printable(text), [], 0
+    text = printable(text)
+    parts = []
+    end = 0
     for found in pattern.finditer(text):
         parts += [escape(text[end : found.start()]), replace(found)]
         end = found.end()

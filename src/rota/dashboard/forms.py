@@ -111,7 +111,8 @@ def ids(values: MultiDict[str, str]) -> list[str]:
 def edit(values: Mapping[str, str]) -> Edit:
     """Parse the fields of the edit form. Their names differ from the filters', which travel in the same form."""
     queue = values.get("new_queue", "").strip() or None
-    priority, run_at = integer(values, "new_priority"), moment(values, "new_run_at")
+    priority = integer(values, "new_priority")
+    run_at = moment(values, "new_run_at")
     if queue is None and priority is None and run_at is None:
         raise ConfigError("nothing to change: enter a queue, a priority or a time")
     return edit_of(queue, priority, None, run_at)

@@ -91,7 +91,8 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
 
     def enqueue_many(self, task: Any, calls: Calls) -> list[Any]:
         """Store a job for each call; see `RotaTask.enqueue_many`."""
-        bound, calls = self._in_transaction(task), list(calls)
+        bound = self._in_transaction(task)
+        calls = list(calls)
         checked = [self._call(task, *as_call(call)) for call in calls]
         return [self._result(task, job, *call) for job, call in zip(bound.enqueue_many(calls), checked, strict=True)]
 
@@ -137,7 +138,8 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
 
     def save_schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         """Store a schedule; see `RotaTask.save_schedule`."""
-        bound, (plain_args, plain_kwargs) = self._in_transaction(task), json_call(args, kwargs)
+        bound = self._in_transaction(task)
+        plain_args, plain_kwargs = json_call(args, kwargs)
         timing = self._timing(bound, when, args, kwargs)
         if self.config.schedules.get(timing.name, {}).get("task") == task.module_path:
             raise ConfigError(f"{self.config.where('schedules', timing.name)} declares this schedule: use another name")

@@ -43,7 +43,8 @@ class Executor:
         self.task = task
         self._checked_calls: set[tuple[object, ...]] = set()
         self._parameters = Parameters(task.module_path, self._without_context(as_called(task.func)))
-        function, options = self._function(), {"name": task.module_path} | options
+        function = self._function()
+        options = {"name": task.module_path} | options
         self.rota_task = app.task(queue=task.queue_name, priority=int(task.priority), keep_result=True, **options)(function)
         self.rota_task._sets_priority = bool(task.priority)  # Django passes 0 if a declaration has none
         self.rota_task._recorder = self._parameters

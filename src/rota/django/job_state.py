@@ -34,7 +34,8 @@ identified: ContextVar[Mapping[str, Tenant]] = ContextVar("rota_identified_tenan
 @contextmanager
 def default_locale() -> Iterator[None]:
     """Use the language and time zone of the settings, as a worker does, whatever the caller has activated."""
-    language, zone = translation.get_language(), timezone.get_current_timezone()
+    language = translation.get_language()
+    zone = timezone.get_current_timezone()
     has_zone = zone is not timezone.get_default_timezone()
     if language != settings.LANGUAGE_CODE:  # each of these calls costs a twentieth of an empty task
         translation.deactivate()

@@ -58,7 +58,8 @@ class Parameters:
         if twice := values.keys() & kwargs.keys():
             raise self._unclear(recorded, min(twice))
         renamed = [f"{new} gets the argument for {old}" for old, new in zip(names, values, strict=True) if old != new]
-        rest, leading = list(args[len(names) :]), []
+        rest = list(args[len(names) :])
+        leading = []
         for name in self.positional:
             if name in values:
                 leading.append(values.pop(name))

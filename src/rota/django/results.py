@@ -128,7 +128,8 @@ def set_return_value(result: Any, value: object) -> None:
 
 def row_of(job: CurrentJob, state: State) -> JobRow:
     """Return the record of a job in this worker, without reading the store."""
-    claimed, now = job._claimed, machine_now()
+    claimed = job._claimed
+    now = machine_now()
     started = now - getattr(attempt_of(job), "took", 0)
     return row_of_claimed(claimed, state=state, created_at=claimed.due, worker=job.worker, claimed_at=started, finished_at=now)
 

@@ -74,7 +74,8 @@ def database_store(alias: str = "default") -> Iterator[Rota]:
     The store starts empty, and its connections are closed afterwards. Raises `ConfigError` inside a transaction, so use
     `TransactionTestCase`, and if the database is not a test database on Postgres or in a SQLite file.
     """
-    app, config = _app_under_test("database_store", alias), get_alias(alias).config
+    app = _app_under_test("database_store", alias)
+    config = get_alias(alias).config
     if (reason := why_no_store(config.database)) is not None:
         raise ConfigError(f"database_store cannot be used because {reason}: use Postgres, or name a file in its TEST setting")
     connection = connections[config.database]

@@ -58,7 +58,8 @@ def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None =
     import asyncio
 
     async def main() -> Outcome:
-        task, loop = asyncio.current_task(), asyncio.get_running_loop()
+        task = asyncio.current_task()
+        loop = asyncio.get_running_loop()
         assert task is not None
         if prepare is not None:
             prepare()

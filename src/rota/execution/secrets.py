@@ -162,7 +162,8 @@ def mask_record(record: logging.LogRecord) -> bool:
     """Mask what Rota logs while a job runs. This filter drops no record. An outcome's record is masked by its creator."""
     if (job := running_job()) is not None and not hasattr(record, "rota"):
         with suppress(Exception):  # a log call must not fail the job
-            secrets, message = secrets_of(job), record.getMessage()
+            secrets = secrets_of(job)
+            message = record.getMessage()
             if (shown := secrets.shown(message)) != message:
                 record.msg, record.args = shown, ()
             if record.exc_text:

@@ -122,7 +122,8 @@ def targets_of(signature: Signature, options: ReadOptions, given: Collection[str
     """Return the parameters as a target, followed by the fields of the only required one if it is a record."""
     target = Target(options)
     for parameter, _ in signature.parameters():
-        kind, has_default = signature.annotation(parameter.name), parameter.default is not parameter.empty
+        kind = signature.annotation(parameter.name)
+        has_default = parameter.default is not parameter.empty
         if parameter.kind is parameter.VAR_KEYWORD:
             if is_typeddict(kind):
                 target.fields |= record_fields(kind)

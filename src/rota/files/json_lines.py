@@ -78,7 +78,8 @@ class JsonRows:
     def _row(self, number: int, line: str, types: dict[str, tuple[str, CellType]]) -> Row:
         place = f"{self.unit} {number}"
         try:
-            cells, raws = _PLAIN.decode(line), _RAW.decode(line)
+            cells = _PLAIN.decode(line)
+            raws = _RAW.decode(line)
             if len(_KEY_ENDS(line)) > len(cells) or line.count("[") > MAX_DEPTH:
                 check_typed(line)
         except (MsgspecError, RecursionError) as error:
@@ -113,7 +114,8 @@ class JsonRows:
 
 def _array_items(file: TextFile) -> list[Raw]:
     """An array is held in memory. It has the bound of a line, because programs often write it on one."""
-    text, size = bytearray(), 0
+    text = bytearray()
+    size = 0
     for line in file.lines():
         size += len(line)
         if size > MAX_LINE:

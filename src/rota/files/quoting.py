@@ -45,7 +45,8 @@ class Cells(Iterator[list[str]]):
         self.lines = []
         if not self._is_escaped:
             return next(self._reader)
-        line, size = next(self._lines), 0
+        line = next(self._lines)
+        size = 0
         while (len(line) - len(line[:-1].rstrip("\\"))) % 2 == 0:  # MySQL escapes a line break itself
             if (size := size + len(line)) > MAX_LINE or not (line := next(self._lines, "")):
                 raise csv.Error("the line ends with a backslash")

@@ -36,7 +36,8 @@ def checked_origins(given: Iterable[str]) -> list[str]:
 
 def check_origin(request: Request, origins: Collection[str]) -> None:
     """Refuse a request that a page of an unnamed origin has sent. Clients other than browsers send no origin."""
-    origin, site = request.headers.get("origin", "").lower(), request.headers.get("sec-fetch-site")
+    origin = request.headers.get("origin", "").lower()
+    site = request.headers.get("sec-fetch-site")
     if origin in origins or site == "same-origin":
         return
     # Browsers omit Sec-Fetch-Site on plain HTTP.

@@ -68,7 +68,8 @@ async def _last_successor(context: Context, row: JobRow) -> JobRow:
 
 async def events(context: Context) -> Response:
     """Send the job's status, progress and stream items as server-sent events, ending with its outcome."""
-    job, request = await context.job("read"), context.request
+    job = await context.job("read")
+    request = context.request
     try:
         names = tuple(sorted({check_name("stream", name) for name in request.query_params.getlist("stream")}))
     except ConfigError as error:
@@ -112,7 +113,10 @@ class _EventStream(Response):
             await send({"type": "http.response.body", "body": text.encode(), "more_body": True})
             return monotonic() + KEEP_ALIVE
 
-        context, query, cursor, end = self._context, self._query, self._cursor, _deadline(self._context)
+        context = self._context
+        query = self._query
+        cursor = self._cursor
+        end = _deadline(self._context)
         keep_alive = await write("retry: 1000\n\n")
         while not context.poller.stopping and monotonic() < end:
             if monotonic() >= keep_alive:

@@ -48,7 +48,10 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
         raise HttpError(422, str(error)) from None
     if task.batching is not None:
         raise HttpError(422, f"{task.name} is a batch, which cannot receive messages")
-    app, new, text, id = context.app, new_job(context, task, call.job), bytes(call.value).decode(), call.id
+    app = context.app
+    new = new_job(context, task, call.job)
+    text = bytes(call.value).decode()
+    id = call.id
     refuse_placeholder(context, call.name, text)
     try:
         check_starts(new)

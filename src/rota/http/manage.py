@@ -60,7 +60,8 @@ async def jobs(context: Context) -> Response:
 
     def page() -> Response:
         filters = asdict(query)
-        status, keys = filters.pop("status") or None, [filters.pop("key")]
+        status = filters.pop("status") or None
+        keys = [filters.pop("key")]
         if query.key and context.grant.scopes("key"):  # the caller's own, and that of other producers
             keys.append(scoped_name(context.grant, query.key))
         matches = (job for key in keys for job in context.app.jobs(status=status, key=key, **filters))
@@ -118,7 +119,8 @@ async def cancel(context: Context) -> Response:
 
 
 async def retry(context: Context) -> Response:
-    row, query = (await context.job("retry")).row, context.query(RetryQuery)
+    row = (await context.job("retry")).row
+    query = context.query(RetryQuery)
     check_from_step(query.from_step, query.fresh, query.keep_signals)
     if query.followers:
         context.require_all_jobs("retry followers, which may be of any task")

@@ -56,7 +56,8 @@ def with_fixed_arguments(
         raise HttpError(403, f"your grant fixes the argument {name!r}, but {task.name} takes no such keyword argument")
     parameters = signature_of(task.signature._function, task.name).parameters.values()
     positional = [each.name for each in parameters if each.kind in (each.POSITIONAL_ONLY, each.POSITIONAL_OR_KEYWORD)]
-    args, kwargs = list(args), dict(kwargs)
+    args = list(args)
+    kwargs = dict(kwargs)
     for name, value in grant.arguments.items():
         fixed = Raw(json.encode(value))
         if name in positional[: len(args)]:

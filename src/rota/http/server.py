@@ -20,7 +20,8 @@ _SHUTDOWN_TIMEOUT = 5
 
 def bearer(token: str) -> Authorize:
     """Return an `authorize` that grants everything to the holder of this token."""
-    expected, grant = hashlib.sha256(token.encode()).digest(), Grant("token")
+    expected = hashlib.sha256(token.encode()).digest()
+    grant = Grant("token")
 
     async def authorize(request: Request) -> Grant | None:
         scheme, _, given = request.headers.get("authorization", "").partition(" ")

@@ -29,19 +29,22 @@ class PostQuery(Struct, forbid_unknown_fields=True):
 
 
 async def send(context: Context) -> Response:
-    job, name = (await context.job("signal")).row, check_name("signal", context.request.path_params["name"])
+    job = (await context.job("signal")).row
+    name = check_name("signal", context.request.path_params["name"])
     if context.link is not None and context.link.value is not None:
         return await run_in_threadpool(_send, context, job, name, "application/json", context.link.value)
     return await run_in_threadpool(_send, context, job, name, context.content_type, await context.body())
 
 
 async def post(context: Context) -> Response:
-    job, name = (await context.job("signal")).row, context.request.path_params["name"]
+    job = (await context.job("signal")).row
+    name = context.request.path_params["name"]
     return await run_in_threadpool(_post, context, job, name, context.query(PostQuery).id, await context.body())
 
 
 def _post(context: Context, job: JobRow, name: str, message_id: str | None, body: bytes) -> Response:
-    id, shown = job.id, _shown_name(context, job, name)
+    id = job.id
+    shown = _shown_name(context, job, name)
     text, value = _read(context.content_type, body)
     refuse_placeholder(context, name, text)
     if message_id is not None and context.grant.scopes("key"):
@@ -53,8 +56,10 @@ def _post(context: Context, job: JobRow, name: str, message_id: str | None, body
 
 
 def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> Response:
-    id, shown = job.id, _shown_name(context, job, name)
-    app, (text, value) = context.app, _read(kind, body)
+    id = job.id
+    shown = _shown_name(context, job, name)
+    app = context.app
+    text, value = _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
     refuse_mismatch(check := check_signal(app.store, id, name, text, is_strict=context.link is None))
     if context.link is None:

@@ -38,7 +38,8 @@ _HEADERS = {
 
 def take_signature(scope: Scope) -> None:
     """Move the signature out of the query. The scope is changed in place, because the server writes its access log from it."""
-    parts, prefix = scope["query_string"].split(b"&"), f"{PARAMETER}=".encode()
+    parts = scope["query_string"].split(b"&")
+    prefix = f"{PARAMETER}=".encode()
     if found := [part for part in parts if part.startswith(prefix)]:
         scope[SIGNATURE] = unquote_plus(found[-1].removeprefix(prefix).decode("latin-1"))
         scope["query_string"] = b"&".join(part for part in parts if not part.startswith(prefix))
@@ -62,7 +63,8 @@ def refusal(error: HttpError) -> Response:
 
 
 async def _signal(context: Context) -> Response:
-    request, value = context.request, context.link.value if context.link else None
+    request = context.request
+    value = context.link.value if context.link else None
     if request.method != "POST":
         if value is None:
             raise HttpError(405, "send the signal's value to this link by POST", {"Allow": "POST"})

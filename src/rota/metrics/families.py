@@ -107,7 +107,8 @@ def _tasks(loads: Mapping[tuple[str, str], Load]) -> Iterator[Metric]:
 
 
 def _signals(snapshot: Snapshot) -> Iterator[Metric]:
-    groups, labels = {(group.task, group.signal or OTHER): group for group in snapshot.signals.groups}, ("task", "signal")
+    groups = {(group.task, group.signal or OTHER): group for group in snapshot.signals.groups}
+    labels = ("task", "signal")
     jobs = {pair: group.jobs for pair, group in groups.items()}
     yield _gauge("rota_signal_waiting_jobs", "Jobs that wait for a signal.", labels, jobs)
     waits = {pair: max(0, snapshot.now - group.oldest.since) / SECOND for pair, group in groups.items()}

@@ -70,7 +70,8 @@ def group_id(shared: object) -> str:
 
 def in_subgroup(context: str, shared: object) -> str:
     """Return an item's context with a group of only those items that also have this JSON value in common."""
-    start, end = len(BATCH_PREFIX) + 1, len(BATCH_PREFIX) + 1 + GROUP_LENGTH
+    start = len(BATCH_PREFIX) + 1
+    end = len(BATCH_PREFIX) + 1 + GROUP_LENGTH
     return context[:start] + group_id([context[start:end], shared]) + context[end:]
 
 

@@ -32,7 +32,8 @@ def cause_of(attempt: AttemptRow) -> str | None:
     """Return the `Cause` of an attempt, whichever release recorded it."""
     if attempt.cause is not None or attempt.failure is None:
         return attempt.cause
-    kind, message = attempt.failure.type.rpartition(".")[2], attempt.failure.message
+    kind = attempt.failure.type.rpartition(".")[2]
+    message = attempt.failure.message
     match attempt.outcome, kind:
         case ("lost", "WorkerLost") | ("failed", "Interrupted" | "ChildDied") if message.startswith("interrupted"):
             return Cause.INTERRUPTED

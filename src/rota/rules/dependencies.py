@@ -72,7 +72,8 @@ def signal_refused(job: str, state: State | None) -> JobNotFound | MoveRefused:
 
 def is_replaceable(signal: Link, steps: Iterable[Link]) -> bool:
     """Return whether a kept signal replaces this link: a signal that was rejected, or a timeout that was not caught."""
-    saved, timed_out = {step.name for step in steps}, signal.outcome is not State.SUCCEEDED
+    saved = {step.name for step in steps}
+    timed_out = signal.outcome is not State.SUCCEEDED
     return wait_mark(signal.name, REJECTED) in saved or (timed_out and wait_mark(signal.name, ERROR) not in saved)
 
 

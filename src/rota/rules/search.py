@@ -184,7 +184,8 @@ def _term(value: str, name: str | None = None, typed: str = "") -> Term:
     if name is not None:
         start, _, rest = map(re.escape, typed.partition(name))
         return Term(re.compile(rf"(?<![\w.-]){start}(?i:{re.escape(name)}){rest}(?![.:/@+-]*\w)"), value, name, typed)
-    start, end = (r"(?<!\d)" if value[:1].isdigit() else ""), (r"(?!\d)" if value[-1:].isdigit() else "")
+    start = r"(?<!\d)" if value[:1].isdigit() else ""
+    end = r"(?!\d)" if value[-1:].isdigit() else ""
     return Term(re.compile(start + re.escape(value) + end, re.IGNORECASE), value)
 
 

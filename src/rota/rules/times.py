@@ -69,7 +69,8 @@ def parse_time(text: str, default_zone: tzinfo | None = None) -> datetime:
     if found["offset"] and re.fullmatch(r"\d\d?-\d\d?", plain[found.start("time") : found.end("offset")]):
         raise ConfigError(f"{brief(text)} may end with minutes or with an offset: {_EXAMPLE}")
     try:
-        clock, offset = _padded(found["time"] or "00"), found["offset"] or ""
+        clock = _padded(found["time"] or "00")
+        offset = found["offset"] or ""
         moment = datetime.fromisoformat(f"{found['date'].upper()}T{clock}{offset[:1]}{_padded(offset[1:])}")
         if found["half"]:
             if not 1 <= moment.hour <= 12:

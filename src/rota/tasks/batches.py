@@ -207,7 +207,8 @@ def _item_function(batching: Batching) -> FunctionType:
     Its annotations are evaluated on first use, like those of any task, so they may name types that are defined later.
     """
     function, parameter = batching.function, batching.parameter
-    named, own = named_function(function), getattr(inspect.unwrap(function), "__code__", _item.__code__)
+    named = named_function(function)
+    own = getattr(inspect.unwrap(function), "__code__", _item.__code__)
     template = _async_item if is_coroutine_function(function) else _item
     code = template.__code__.replace(co_varnames=(parameter,), co_filename=own.co_filename, co_firstlineno=own.co_firstlineno)
     signature = read_signature(as_called(function))

@@ -113,9 +113,11 @@ class RowCalls:
         """Refuse or report an item that an unannotated parameter takes whole, if it could also be a row."""
         if isinstance(item, Mapping):
             fits = [self._is_parameter(key) for key in item]
-            could_be_row, must_decide = not self._has_warned and bool(self._named_by(tuple(item))), any(fits) and all(fits)
+            could_be_row = not self._has_warned and bool(self._named_by(tuple(item)))
+            must_decide = any(fits) and all(fits)
         else:
-            could_be_row, must_decide = len(item) > 1 and self._signature.parameter_at(len(item) - 1) is not None, False
+            could_be_row = len(item) > 1 and self._signature.parameter_at(len(item) - 1) is not None
+            must_decide = False
         subject = f"the argument {first} of {self._task}"
         if must_decide:
             raise ArgumentsError(f"the dict could be {subject}, or all its arguments by name: annotate {first}")

@@ -55,7 +55,8 @@ class UsageMeter:
         self._spacing: Micros = SECOND
 
     def sample(self, worker: str, now: Micros) -> ResourceUsage:
-        at, (memory, seconds) = monotonic(), tree_usage()
+        at = monotonic()
+        memory, seconds = tree_usage()
         cpu = max(0.0, seconds - self._seconds) / max(at - self._at, 0.001)
         if memory is not None:  # the seconds of a failed measurement would inflate the next sample
             self._at, self._seconds = at, seconds

@@ -16,7 +16,8 @@ ROUNDS = {".": [], "X": [OUTAGE], "w": [Problem(ProblemKind.FALLEN, "restarted",
 
 def sent(rounds: str, policy: Policy = POLICY) -> str:
     """A mark for each round: F and R when a problem fires and resolves, U and A when the store is unavailable and back."""
-    state, marks = AlertState(), ""
+    state = AlertState()
+    marks = ""
     for number, found in enumerate(rounds):
         state, changes = evaluate(state, {"": ROUNDS[found]}, policy, number * ROUND)
         if changes is None:

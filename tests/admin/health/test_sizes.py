@@ -91,7 +91,8 @@ def test_the_search_for_stopped_schedules_examines_the_oldest_suspects(clocked, 
 
 def test_only_the_latest_failed_jobs_of_each_task_are_read_for_their_messages(clocked, clock, monkeypatch):
     monkeypatch.setattr("rota.admin.health.problems.failures._MAX_SAMPLES", 2)
-    tasks, ids = {name: clocked.task(name=name, max_attempts=1)(lambda: 1 / 0) for name in "ab"}, []
+    tasks = {name: clocked.task(name=name, max_attempts=1)(lambda: 1 / 0) for name in "ab"}
+    ids = []
     for name in "baaa":
         ids.append(tasks[name].enqueue().id)
         clocked.drain()
@@ -101,7 +102,8 @@ def test_only_the_latest_failed_jobs_of_each_task_are_read_for_their_messages(cl
 
 def test_a_task_whose_usual_failure_rate_is_not_read_is_judged_as_one_that_never_fails(clocked, clock, monkeypatch):
     monkeypatch.setattr("rota.admin.health.problems.failures._MAX_USUAL", 1)
-    now, recent = clocked.now(), Activity(succeeded=10, failed=10)
+    now = clocked.now()
+    recent = Activity(succeeded=10, failed=10)
     tasks = [
         TaskHealth(
             task,

@@ -111,7 +111,8 @@ def test_only_a_worker_of_its_queue_shows_that_a_task_was_removed(
     app: Rota, queues: list[str] | None, tasks: list[str], kept: bool
 ) -> None:
     joined(app, queues=queues, tasks=tasks)
-    now, writer = app.store.health().now, StreakWriter(app.store)
+    now = app.store.health().now
+    writer = StreakWriter(app.store)
     writer.add([failure("j1", now - 2 * HOUR)], [])
     writer.send()
     writer.delete_obsolete(now)

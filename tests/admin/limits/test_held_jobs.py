@@ -21,7 +21,8 @@ def held(clocked: Rota) -> Job[Any]:
     @clocked.task(name="call", rate="1/m", concurrency=5)
     def call() -> None: ...
 
-    _, job = call.enqueue(), call.using(key="k").enqueue()
+    _ = call.enqueue()
+    job = call.using(key="k").enqueue()
     clocked.drain()
     assert states(job) == ["held"]
     return job

@@ -95,7 +95,8 @@ def test_a_job_has_the_tasks_name_and_readable_arguments(worker):
 
 
 def test_a_task_has_celerys_log_lines(worker):
-    good, bad = shop.echo.delay(1), shop.fail.delay("no")
+    good = shop.echo.delay(1)
+    bad = shop.fail.delay("no")
     for line in (f"[{good.id}] received", f"[{good.id}] succeeded in", f"[{bad.id}] raised unexpected: ValueError('no')"):
         eventually(lambda line=line: line in Path("one.log").read_text())
 
@@ -119,7 +120,8 @@ def test_a_chord_chained_to_a_task_returns_its_result(worker):
 
 
 def test_a_chord_waits_for_every_task_of_a_nested_group(worker):
-    early, late = shop.echo.s(), shop.echo.s().set(countdown=3600)
+    early = shop.echo.s()
+    late = shop.echo.s().set(countdown=3600)
     results = [each.freeze() for each in (early, late)]
     body = chord([shop.echo.s(1), shop.echo.s(2) | group(early, late)], shop.echo.s()).delay()
     for each in (body.parent[0], results[0]):
@@ -399,7 +401,8 @@ def test_on_message_gets_each_state_once(worker, in_group):
         seen.append(meta["status"])
         shop.note(event)
 
-    seen, call = [], shop.progress.s(event := f"seen {in_group}")
+    seen = []
+    call = shop.progress.s(event := f"seen {in_group}")
     result = (group([call]) if in_group else call).delay()
     assert result.get(timeout=120, interval=0.03, on_message=on_message) == ([event] if in_group else event)
     assert seen == ["PROGRESS", "SUCCESS"]
@@ -425,7 +428,8 @@ def test_a_nested_chord_outlasts_result_expires(tmp_path, monkeypatch, chord_exp
     )
     if not hasattr(own.backend, "chord_expires"):
         pytest.skip("before Celery 5.7, a chord must end within result_expires")
-    clock, calls = SimpleNamespace(now=time.time(), monotonic=time.monotonic), []
+    clock = SimpleNamespace(now=time.time(), monotonic=time.monotonic)
+    calls = []
     clock.time = lambda: clock.now
     clock.sleep = lambda _: pytest.fail("the chord waits for a part that has not ended")
     monkeypatch.setattr("rota.stores.sql.key_values.time", clock)

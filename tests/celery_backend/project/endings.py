@@ -24,7 +24,8 @@ STORE = os.environ["SHOP_STORE"]
 
 @contextmanager
 def working(pool, queue=None, **variables):
-    queue, command = queue or uuid4().hex, ("-m", "celery", "-A", "till", "worker")
+    queue = queue or uuid4().hex
+    command = ("-m", "celery", "-A", "till", "worker")
     with processes.working("-P", pool, "-c", "8" if pool == "threads" else "2", "-Q", queue, command=command, **variables) as p:
         p.queue = queue
         yield p

@@ -17,7 +17,8 @@ from rota import StoreUnavailable
 
 @pytest.mark.parametrize("share", [1.2, 2], ids=["within the headroom", "beyond it for a while"])
 def test_a_chain_and_a_chord_complete_on_a_full_redis(share):
-    server, log = redis.Redis.from_url(os.environ["SHOP_STORE"]), Path(f"worker-{share}.log")
+    server = redis.Redis.from_url(os.environ["SHOP_STORE"])
+    log = Path(f"worker-{share}.log")
     server.config_set("maxmemory", 0)
     server.setrange("ballast", 30_000_000, "x")  # keeps the share steady
     results = [(shop.echo.s(1) | shop.echo.s())(), chord([shop.echo.s(1), shop.echo.s(2)])(shop.total.s())]

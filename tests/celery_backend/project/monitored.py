@@ -79,7 +79,8 @@ def test_flower_shows_and_controls_workers_and_tasks(pool):
 
         eventually(lambda: api("workers?status=1").get(name))
         assert "divide" in api(f"workers?refresh=1&workername={name}")[name]["registered"]
-        unseen, done = silent.delay(), task(divide.delay(6, by=4, retries=1), "SUCCESS")
+        unseen = silent.delay()
+        done = task(divide.delay(6, by=4, retries=1), "SUCCESS")
         assert (done["name"], done["args"], done["result"], done["retries"], done["worker"]) == (
             "divide",
             "(6,)",

@@ -38,7 +38,9 @@ def worker():
 def test_the_worker_describes_itself(worker):
     get(record.delay("counted"))
     inspect = app.control.inspect(timeout=60, limit=1)
-    conf, report, stats = inspect.conf()["one@mill"], inspect.report()["one@mill"]["ok"], inspect.stats()["one@mill"]
+    conf = inspect.conf()["one@mill"]
+    report = inspect.report()["one@mill"]["ok"]
+    stats = inspect.stats()["one@mill"]
     assert (conf["shop_name"], conf["payment_token"]) == ("mill", "********")
     assert "shop_name" in report
     assert "hunter2" not in report

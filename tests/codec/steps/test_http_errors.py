@@ -153,7 +153,8 @@ def test_saving_does_not_read_a_streamed_body(url):
 
 
 def test_headers_in_a_plain_dict_lose_only_their_credentials():
-    error, kept = SdkError(), {"retry-after": "30", "x-amz-bucket-region": "eu-west-1", "x-ratelimit-remaining-tokens": "0"}
+    error = SdkError()
+    kept = {"retry-after": "30", "x-amz-bucket-region": "eu-west-1", "x-ratelimit-remaining-tokens": "0"}
     error.response = {"ResponseMetadata": {"HTTPHeaders": kept | {"set-cookie": "hush", "x-amz-security-token": "hush"}}}
     headers = replayed(error).response["ResponseMetadata"]["HTTPHeaders"]
     assert {name: headers[name] for name in kept} == kept

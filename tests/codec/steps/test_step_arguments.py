@@ -114,7 +114,8 @@ def test_the_digest_does_not_read_arguments_that_cannot_be_compared():
     class Row(Order):
         amount = property(lambda self: pytest.fail("a query ran"), lambda self, value: None)
 
-    numbers, loop = iter([1, 2]), []
+    numbers = iter([1, 2])
+    loop = []
     loop += [loop, loop]
     assert digest(numbers, Lazy(), Row(1), loop, list(range(20_000))) == digest(*[object()] * 5)
     assert list(numbers) == [1, 2]
@@ -209,7 +210,8 @@ def order(vat=..., **more):
 )
 def test_only_the_values_of_fields_count_and_not_their_defaults(before, after, matches, matches_short):
     """Releases up to 0.11.0 saved only the short digest, which lacks the values that were defaults."""
-    saved, arguments = digest({"orders": [before]}), StepArguments(print, [{"orders": [after]}], {})
+    saved = digest({"orders": [before]})
+    arguments = StepArguments(print, [{"orders": [after]}], {})
     assert (arguments.match(saved), arguments.match(saved.short)) == (matches, matches_short)
 
 

@@ -169,7 +169,8 @@ def test_an_error_keeps_enums_notes_its_cause_and_the_plain_attributes_of_object
 
 def test_pydantics_error_keeps_its_details():
     error = raised(Answer.model_validate, {"total": object(), "note": "hello"})
-    again, options = restored(error), {"include_input": False, "include_context": False}
+    again = restored(error)
+    options = {"include_input": False, "include_context": False}
     assert (again.errors(**options), again.error_count()) == (error.errors(**options), 2)
     assert (again.json(), again.json(indent=2, include_url=False)) == (error.json(), error.json(indent=2, include_url=False))
     assert (again.errors()[1]["input"], str(again.errors()[1]["ctx"]["error"])) == ("hello", "no notes")
@@ -241,7 +242,8 @@ def test_a_job_that_raises_an_incomplete_error_again_is_recorded_and_logged(memo
             current_job().receive("go")
             raise
 
-    job, seen = order.enqueue(), []
+    job = order.enqueue()
+    seen = []
     memory.drain()
     job.signal("go")
     logging.getLogger("rota").addHandler(tracker := Tracker())

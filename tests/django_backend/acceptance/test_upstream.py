@@ -31,7 +31,8 @@ NOT_APPLICABLE = {
 @pytest.mark.full
 def test_djangos_own_tests_pass(store: str, request: pytest.FixtureRequest, tmp_path: Path) -> None:
     project = Project(django_environments.python("django-6.1"), tmp_path)
-    runner, tests = Path(__file__).with_name("upstream_runner.py"), django_environments.upstream_tests("django-6.1")
+    runner = Path(__file__).with_name("upstream_runner.py")
+    tests = django_environments.upstream_tests("django-6.1")
     with fresh_url(store, request, tmp_path) as url:
         report = json.loads(project.run(project.python, runner, tests, url).splitlines()[-1])
     assert report["url"] == url

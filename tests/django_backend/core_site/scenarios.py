@@ -652,7 +652,8 @@ def habits_from_celery():
 
 
 def options_from_the_settings():
-    moved, plain = app.get(tasks.echo.enqueue().id), tasks.plain.enqueue(uuid4()).refresh()
+    moved = app.get(tasks.echo.enqueue().id)
+    plain = tasks.plain.enqueue(uuid4()).refresh()
     assert (moved.task, moved.queue, moved.priority, moved.max_attempts, plain.max_attempts) == ("old.echo", "slow", 7, 2, 2)
     assert (
         tasks.echo.using(queue_name="mail").get_result(tasks.echo.using(queue_name="mail").enqueue().id).task.queue_name

@@ -78,7 +78,8 @@ class Job:
 
     def seconds_held(self, step, suspend, **options):
         """Return for how long a wait that is never over stays pending, before it suspends the job."""
-        call, began = self.enter(step, **options), self.stopwatch.seconds
+        call = self.enter(step, **options)
+        began = self.stopwatch.seconds
         with pytest.raises(Suspend):
             for _ in range(1000):
                 parked = self.start(self.branches.park(call, suspend))
@@ -197,7 +198,9 @@ def test_a_cancelled_wait_does_not_delay_the_check_of_another(job):
 
 
 def test_the_first_wait_is_woken_by_all_that_can_change_its_decision(job):
-    step, first, second = job.enter("step"), job.park("first", signal()), job.park("second", signal())
+    step = job.enter("step")
+    first = job.park("first", signal())
+    second = job.park("second", signal())
     pause(first)
     for change, woken in [
         (lambda: pause(second), "first"),
@@ -246,7 +249,8 @@ def test_the_job_is_suspended_until_the_earliest_of_its_waits(job, suspends, sus
 @pytest.mark.parametrize("parks", ["before", "after"])
 def test_the_job_wakes_for_a_wait_that_the_task_cancels_because_another_has_suspended_it(job, parks):
     job.enter("endless")
-    wait, other = job.park("short", sleep(HOUR)), job.enter("long")
+    wait = job.park("short", sleep(HOUR))
+    other = job.enter("long")
     actions = [lambda: pause(wait), lambda: job.branches.suspend(other, sleep(2 * HOUR))]
     for action in actions if parks == "before" else reversed(actions):
         action()
@@ -255,7 +259,8 @@ def test_the_job_wakes_for_a_wait_that_the_task_cancels_because_another_has_susp
 
 
 def test_a_suspension_that_passes_through_an_outer_step_keeps_its_time(job):
-    outer, suspend = job.enter("outer"), sleep(HOUR)
+    outer = job.enter("outer")
+    suspend = sleep(HOUR)
     job.branches.suspend(job.enter("inner", outer=outer), suspend)
     job.stopwatch.seconds += 60
     job.branches.suspend(outer, suspend)
@@ -269,7 +274,8 @@ def test_an_outage_ends_the_run_with_its_cause(job):
 
 
 def test_a_stopped_run_ends_its_waits_with_the_same_halt(job):
-    step, wait = job.enter("step"), job.park("wait", sleep(0.5))
+    step = job.enter("step")
+    wait = job.park("wait", sleep(0.5))
     pause(wait)
     job.run.stopped = Halt("the claim is lost")
     job.stopwatch.seconds += 2

@@ -67,7 +67,8 @@ def test_an_unread_error_is_written_once_when_the_task_goes_on_and_is_not_caught
 
 @pytest.mark.parametrize("leaves", [False, True])
 def test_an_error_that_a_sibling_may_have_caught_is_forgotten_only_if_it_leaves_the_task(parts, leaves):
-    first, error = parts(), OSError()
+    first = parts()
+    error = OSError()
     with first.replay.running(call := first.call("charge")):
         first.errors.raised(call, error)
     first.replay.leave(call)  # the task gets the error at its turn
@@ -78,7 +79,8 @@ def test_an_error_that_a_sibling_may_have_caught_is_forgotten_only_if_it_leaves_
 
 
 def test_each_try_of_a_step_is_saved_under_its_number_and_replayed(clocked, clock):
-    tries, seen = iter("abc"), []
+    tries = iter("abc")
+    seen = []
 
     def charge() -> None:
         raise OSError(next(tries))
@@ -276,7 +278,8 @@ def test_an_error_that_wraps_a_suspension_inside_a_step_does_not_reach_the_task(
             handled.append(True)
             return "failed"
 
-    handled, job = [], task.enqueue()
+    handled = []
+    job = task.enqueue()
     clocked.drain()
     clock.forward(7200)
     clocked.drain()

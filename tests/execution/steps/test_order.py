@@ -100,7 +100,8 @@ def test_is_before_is_true_only_for_an_event_saved_before_the_position():
 
 
 def test_new_steps_are_woken_once_when_the_replay_is_over():
-    order, woken = order_of("a"), []
+    order = order_of("a")
+    woken = []
     for name in "xy":
         order.add(Waiter(Goal.REPLAYED, object(), wake=lambda name=name: woken.append(name)))
     order.wake()
@@ -123,14 +124,16 @@ def test_a_thread_has_time_to_act_on_an_outcome_before_another_gets_the_next(sto
 
 
 def test_a_thread_does_not_wait_for_itself():
-    order, flow = order_of("b"), threading.current_thread()
+    order = order_of("b")
+    flow = threading.current_thread()
     order.hand_to(flow, replayed=True)
     assert order.pause(waiting(order, "b", flow=flow)) is None
 
 
 @pytest.mark.parametrize("how", ["ends", "calls a step"])
 def test_the_pause_is_shorter_once_the_thread_has_ended_or_called_a_step(stopwatch, how):
-    order, flow = order_of("b"), threading.current_thread()
+    order = order_of("b")
+    flow = threading.current_thread()
     if how == "ends":
         flow = threading.Thread(target=int)
         flow.start()
@@ -212,7 +215,8 @@ def test_skipped_events_are_expected_again_once_one_of_them_has_passed():
 
 
 def test_the_time_for_a_missing_step_restarts_when_another_becomes_the_next(stopwatch):
-    order, restarts = order_of("abcd", skipped="a"), []
+    order = order_of("abcd", skipped="a")
+    restarts = []
     for change in (lambda: order.passed("d"), lambda: order.passed("b"), lambda: order.arrive(object(), "a")):
         stopwatch.seconds += 1
         change()
@@ -221,14 +225,16 @@ def test_the_time_for_a_missing_step_restarts_when_another_becomes_the_next(stop
 
 
 def test_a_step_is_woken_when_its_turn_comes():
-    order, woken = order_of("ab"), []
+    order = order_of("ab")
+    woken = []
     waiting(order, "b").wake = lambda: woken.append("b")
     order.passed("a")
     assert woken == ["b"]
 
 
 def test_the_next_wait_is_woken_when_the_previous_one_is_removed():
-    order, woken = order_of(""), []
+    order = order_of("")
+    woken = []
     first, second = waiting(order, goal=Goal.QUIET), waiting(order, goal=Goal.QUIET)
     first.rank, second.rank, second.wake = (1,), (2,), lambda: woken.append("second")
     order.remove(first)
@@ -236,7 +242,8 @@ def test_the_next_wait_is_woken_when_the_previous_one_is_removed():
 
 
 def test_new_steps_begin_only_when_the_task_has_had_time_to_act_on_the_last_saved_outcome(stopwatch):
-    order, woken = order_of("a"), []
+    order = order_of("a")
+    woken = []
     first, second = waiting(order, goal=Goal.REPLAYED), waiting(order, goal=Goal.REPLAYED)
     second.wake = lambda: woken.append("second")
     order.hand_to(threading.current_thread(), replayed=True)

@@ -61,7 +61,8 @@ def test_a_replay_makes_as_many_requests_for_many_waits_as_for_few(app, spy):
 
     @app.task(keep_result=True)
     def chat(turns: int) -> list[int]:
-        job, got = current_job(), []
+        job = current_job()
+        got = []
         for turn in range(turns):
             number = job.receive_next(job.wait_any("user", "stop"), int)
             got += job.gather(f"both {turn}", double, [(number,), (-number,)], fail_fast=turn % 2 == 0)
@@ -69,7 +70,8 @@ def test_a_replay_makes_as_many_requests_for_many_waits_as_for_few(app, spy):
         job.receive("end")
         return got
 
-    reads, counts = spy(app.store, "links", "first_links", "small_links", "steps", "waiting"), []
+    reads = spy(app.store, "links", "first_links", "small_links", "steps", "waiting")
+    counts = []
     for turns in (1, 4):
         job = at_last_wait(app, chat.enqueue(turns), range(turns))
         reads.clear()
@@ -87,7 +89,9 @@ def test_an_async_replay_starts_no_thread_and_analyzes_no_type_for_each_wait(mem
             await job.asleep(f"nap {turn}", 0)
         await job.areceive("end")
 
-    threads, types, counts = spy(threading.Thread, "start"), spy(Signature, "check_result"), []
+    threads = spy(threading.Thread, "start")
+    types = spy(Signature, "check_result")
+    counts = []
     for turns in (1, 4):
         job = at_last_wait(memory, chat.enqueue(turns), [[1]] * turns)
         threads.clear()
@@ -136,7 +140,9 @@ def test_a_replay_reads_nothing_on_the_event_loop_once_the_job_has_branches(memo
         await asyncio.create_task(job.astep("reply", int))
         await job.areceive("end")
 
-    job, loops, first_links = at_last_wait(memory, chat.enqueue(), [1]), [], memory.store.first_links
+    job = at_last_wait(memory, chat.enqueue(), [1])
+    loops = []
+    first_links = memory.store.first_links
     monkeypatch.setattr(memory.store, "first_links", lambda *args: loops.append(running_loop()) or first_links(*args))
     memory.drain()
     assert (job.refresh().status, loops) == ("succeeded", [None])
@@ -174,7 +180,8 @@ def test_a_replay_holds_one_page_of_small_outcomes(memory, spy, monkeypatch):
         job.receive("end")
         return got
 
-    job, pages = at_last_wait(memory, chat.enqueue(), texts), spy(memory.store, "small_links")
+    job = at_last_wait(memory, chat.enqueue(), texts)
+    pages = spy(memory.store, "small_links")
     assert result_of(memory, job) == [*texts, *texts[:2], *texts]
     assert [sorted(link.result for link in links) for _, links in pages] == [['"a"', '"b"'], ['"a"', '"c"']]
 
@@ -218,7 +225,8 @@ def test_a_run_ignores_the_outcomes_that_it_reads_after_its_job_was_claimed_agai
         assert claim(memory.store, row.worker, now=None)
         return small_links(*args)
 
-    job, small_links = at_last_wait(memory, chat.enqueue(), [1]), memory.store.small_links
+    job = at_last_wait(memory, chat.enqueue(), [1])
+    small_links = memory.store.small_links
     monkeypatch.setattr(memory.store, "small_links", overtaken)
     got.clear()
     memory.run_one()

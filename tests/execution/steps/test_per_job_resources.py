@@ -144,7 +144,8 @@ def test_a_rehearsal_reports_a_step_that_would_be_refused(separate_shop):
     [("start", True, "unjudged", "failed"), ("wait", True, "unjudged", "failed"), ("start", False, "ok", "succeeded")],
 )
 def test_a_rehearsal_does_not_pass_a_job_whose_open_resource_will_fail_it(memory, opens_at, rolls_back, verdict, status):
-    scratch, opens = memory.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back), []
+    scratch = memory.resource(lambda: nullcontext(), per="job", rolls_back=rolls_back)
+    opens = []
 
     @memory.task
     def order() -> None:
@@ -216,7 +217,8 @@ def test_a_caught_error_of_a_failed_statement_on_postgres_fails_the_attempt(requ
                 yield connection
 
     async def divide(by: int) -> None:
-        connection, query = await db.aget(), f"select 1 / {by}"
+        connection = await db.aget()
+        query = f"select 1 / {by}"
         with suppress(Exception):
             await connection.execute(text(query) if driver == "sqlalchemy" else query)
 

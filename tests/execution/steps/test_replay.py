@@ -70,7 +70,8 @@ def test_a_new_step_waits_for_the_saved_ones(parts):
 
 @pytest.mark.parametrize("saved_after_the_failure", [False, True])
 def test_a_step_after_a_retried_one_overtakes_only_the_steps_of_the_failed_run(parts, saved_after_the_failure):
-    first, error = parts(), OSError()
+    first = parts()
+    error = OSError()
     with first.replay.running(flaky := first.call("flaky")):
         pass
     first.errors.raised(flaky, error)
@@ -87,7 +88,8 @@ def test_a_step_after_a_retried_one_overtakes_only_the_steps_of_the_failed_run(p
 
 
 def test_a_replayed_error_lets_no_new_step_overtake(parts):
-    first, error = parts(), OSError()
+    first = parts()
+    error = OSError()
     for step, raised in (("caught", KeyError()), ("flaky", error)):
         with first.replay.running(call := first.call(step)):
             pass
@@ -104,7 +106,8 @@ def test_a_replayed_error_lets_no_new_step_overtake(parts):
 
 @pytest.mark.parametrize(("idle", "skips"), [(4.9, False), (5.1, True)])
 def test_the_wait_for_a_missing_step_counts_from_the_end_of_the_last_function(parts, stopwatch, monkeypatch, idle, skips):
-    run, sleeps = after(parts, "ab"), []
+    run = after(parts, "ab")
+    sleeps = []
 
     async def sleep(_seconds):
         sleeps.append(stopwatch.seconds)

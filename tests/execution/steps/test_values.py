@@ -14,7 +14,8 @@ def new_step(run, call):
 
 @pytest.mark.parametrize("locked", [False, True])
 def test_caught_errors_join_a_transaction_only_if_that_locks_the_store(parts, locked):
-    run, error = parts(), (ended("charge", 0), "{}")
+    run = parts()
+    error = (ended("charge", 0), "{}")
     run.journal.add(*error)
     run.journal.mark("", Mark(seconds=1))
     call = run.call("refund")

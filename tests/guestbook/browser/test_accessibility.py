@@ -114,7 +114,9 @@ def test_the_pages_that_mails_link_to_are_accessible(page: Page, url: str, lette
 
 
 def test_the_html_mails_are_accessible(visits: Visits, url: str, letters: Letters) -> None:
-    address, page, mail_program = newcomer(), visits.page(), visits.page(viewport=NARROW)
+    address = newcomer()
+    page = visits.page()
+    mail_program = visits.page(viewport=NARROW)
     sign_up(page, url, address)
     ask_for_reset(page, url, address)
     letters.latest(address, "Choose another password")

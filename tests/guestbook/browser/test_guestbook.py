@@ -103,7 +103,8 @@ def test_a_signed_out_user_is_anonymous_until_they_sign_in(page: Page, url: str,
 
 def test_the_pages_do_not_reveal_who_has_an_account(visits: Visits, url: str, letters: Letters) -> None:
     page, stranger = visits.page(), visits.page()
-    address, unknown = a_member(page, url, letters), newcomer()
+    address = a_member(page, url, letters)
+    unknown = newcomer()
 
     sign_up(stranger, url, address, password=OTHER_PASSWORD)
     shown = stranger.content()

@@ -57,7 +57,8 @@ def test_sign_up_responds_while_the_mail_server_hangs(serve: Serve, page: Page) 
 
 
 def test_messages_queued_while_the_mail_server_is_down_go_out_when_it_is_back(serve: Serve, page: Page) -> None:
-    address, port = newcomer(), free_port()
+    address = newcomer()
+    port = free_port()
     guestbook = serve(f"smtp://127.0.0.1:{port}")
     sign_up(page, guestbook.url, address)
     guestbook.wait_for_output("failed deliver on attempt 1: ")

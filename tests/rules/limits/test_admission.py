@@ -54,7 +54,8 @@ def decide(vector: Vector) -> tuple[Admission, dict[Partition, Usage]]:
 
 @pytest.mark.parametrize("vector", VECTORS, ids=lambda vector: vector.name)
 def test_admit_matches_the_table_of_limit_cases(vector: Vector) -> None:
-    sizes, (admission, after) = vector.sizes, decide(vector)
+    sizes = vector.sizes
+    admission, after = decide(vector)
     assert admission.admitted == list(vector.admitted)
     assert {held.id: (f"{held.by}", _offset(held.until)) for held in admission.held} == vector.held
     assert _offset(admission.again_at) == vector.again_at
@@ -161,7 +162,8 @@ def test_a_permit_is_free_at_the_reported_time_and_not_before(situation: dict[st
     admission = admit(**situation)
     after = situation["usage"] | dict(admission.usage)
     for held in admission.held:
-        size, used = sizes[held.by.limit], after.get(held.by, Usage())
+        size = sizes[held.by.limit]
+        used = after.get(held.by, Usage())
         if held.until is None:
             assert isinstance(size, Concurrency)
             assert used.running >= size.most
@@ -319,7 +321,10 @@ def test_every_job_starts_eventually_if_claims_come_at_job_ends_and_at_the_repor
 def test_two_starts_in_a_row_are_an_interval_apart_whichever_way_the_clock_moves(
     rate: Rate, ways: list[int], data: st.DataObject
 ) -> None:
-    partner, now, usage, starts = Partition("r"), NOW, dict[Partition, Usage](), list[Micros]()
+    partner = Partition("r")
+    now = NOW
+    usage = dict[Partition, Usage]()
+    starts = list[Micros]()
     for way in ways:
         now += way * data.draw(st.sampled_from((1, rate.interval - 1, rate.interval, 2 * MINUTE, 2 * HOUR)))
         admission = admit([Candidate("job", (partner,))], {"r": rate}, usage=usage, now=now, slots=1)
@@ -409,7 +414,8 @@ def test_a_job_that_a_quota_holds_for_the_sake_of_a_faster_rate_is_not_overtaken
 
 
 def test_new_jobs_take_the_start_times_of_held_jobs_only_once_those_are_about_to_be_missed() -> None:
-    partition, rate = Partition("partner"), Rate(50, SECOND)
+    partition = Partition("partner")
+    rate = Rate(50, SECOND)
     jobs = [Candidate(id, (partition,), is_new=True) for id in "abc"]
 
     def admitted(ms_until_start: int) -> list[str]:

@@ -131,7 +131,8 @@ class _ErrorHandler(logging.Handler):
 @contextmanager
 def _collect_errors(errors: list[str]) -> Iterator[None]:
     """Append the errors that Rota logs. A worker survives most of them, so its deployment would only look slow."""
-    log, handler = logging.getLogger("rota"), _ErrorHandler(errors)
+    log = logging.getLogger("rota")
+    handler = _ErrorHandler(errors)
     log.addHandler(handler)
     try:
         yield

@@ -133,7 +133,8 @@ def _count_starts(deployment: Deployment, starts: Iterable[Start]) -> StartCount
 
 
 def _ahead_of_urgent(deployment: Deployment, jobs: Sequence[Job], starts: Sequence[Start]) -> int:
-    times, positions = [start.at for start in starts], {start.job: position for position, start in enumerate(starts)}
+    times = [start.at for start in starts]
+    positions = {start.job: position for position, start in enumerate(starts)}
     urgent = [job for job in jobs if job.task == "urgent" and job.arrives_at >= deployment.warm_up]
     counts = sorted(positions.get(job, len(starts)) - bisect_left(times, job.arrives_at) for job in urgent)
     return counts[len(counts) * 9 // 10] if counts else 0

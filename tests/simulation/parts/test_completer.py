@@ -127,7 +127,8 @@ def test_a_job_is_reported_only_when_its_transaction_has_ended(parts, end, outco
 
 def test_the_checks_of_open_transactions_back_off_and_start_over_with_each_new_one(parts):
     worker = parts()
-    attempts, delays = worker.claim(2), []
+    attempts = worker.claim(2)
+    delays = []
     worker.replies["finish_after"] = Settled(NONE, NONE, frozenset(attempt.job.id for attempt in attempts))
     for attempt in attempts:
         worker.transactional.add(attempt, FAILED)
@@ -192,7 +193,8 @@ def test_a_cooldown_is_written_with_the_outcome(parts):
 def test_an_outcome_that_the_store_rejects_is_replaced_and_never_repeats_the_job(parts, caplog, in_transaction, outcome, state):
     caplog.set_level("CRITICAL", "rota")
     worker = parts()
-    [attempt], call = worker.claim(), worker.link.observer
+    [attempt] = worker.claim()
+    call = worker.link.observer
 
     def observer(link, name, method, args):
         if name.startswith("finish") and args[1][0].outcome is outcome:

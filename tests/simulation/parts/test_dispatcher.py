@@ -103,7 +103,9 @@ def test_a_stopping_worker_that_is_shut_out_waits_for_its_running_job(parts):
 
 @pytest.mark.parametrize("obstacle", [None, "pending claim", "lost request", "shutdown"])
 def test_the_channel_may_claim_on_a_notification_only_while_nothing_else_is_under_way(parts, monkeypatch, obstacle):
-    worker, requests, wait = parts(slots=2), [], Channel.wait
+    worker = parts(slots=2)
+    requests = []
+    wait = Channel.wait
     [attempt] = worker.hold()
     monkeypatch.setattr(Channel, "wait", lambda *args: requests.append(args[3]) or wait(*args))
     dispatcher, _ = dispatch(worker)
@@ -176,7 +178,9 @@ def test_a_claim_that_ran_after_its_connection_was_lost_is_released_five_seconds
 
 @pytest.mark.parametrize("ahead", [1, 2])
 def test_no_more_requests_are_pending_than_the_channel_allows(parts, monkeypatch, ahead):
-    worker, posted, post = parts(slots=3), [], Channel.post
+    worker = parts(slots=3)
+    posted = []
+    post = Channel.post
     worker.link.ahead, attempts = ahead, worker.hold(3)
     dispatcher, _ = dispatch(worker)
     monkeypatch.setattr(Channel, "post", lambda *args: posted.append(args) or post(*args))
@@ -228,7 +232,8 @@ def test_a_fatal_error_interrupts_the_jobs_at_once_and_releases_them_a_second_la
 
 @pytest.mark.parametrize("obstacle", [None, "new id", "claim due"])
 def test_outcomes_are_sent_with_the_next_claim_only_if_that_claim_can_wait(parts, monkeypatch, obstacle):
-    worker, post_idle = parts(), Mock()
+    worker = parts()
+    post_idle = Mock()
     [attempt] = worker.hold()
     monkeypatch.setattr(Channel, "post_idle", post_idle, raising=False)
     for _ in range(2):  # until the worker is asleep
@@ -245,7 +250,8 @@ def test_outcomes_are_sent_with_the_next_claim_only_if_that_claim_can_wait(parts
 
 def test_after_an_unexpected_error_the_jobs_of_the_reply_are_claimed_anew(parts, monkeypatch, caplog):
     caplog.set_level("CRITICAL", "rota")
-    worker, add = parts(), Mock(side_effect=KeyError)
+    worker = parts()
+    add = Mock(side_effect=KeyError)
     worker.task.enqueue()
     monkeypatch.setattr(worker.slots, "add", add)
     dispatch(worker, 0.05)
@@ -264,7 +270,9 @@ def test_a_job_that_has_waited_half_a_second_for_a_slot_is_released(parts):
 
 
 def test_a_due_reconciliation_holds_back_further_requests(parts, monkeypatch):
-    worker, posted, post = parts(slots=2), [], Channel.post
+    worker = parts(slots=2)
+    posted = []
+    post = Channel.post
     worker.link.ahead, attempts = 2, worker.hold(2)
     delay_once(worker, ("open_channel", "requests"), None)  # it reconciles now, and again after five seconds
     dispatch(worker, 0.5)

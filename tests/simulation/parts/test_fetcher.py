@@ -139,7 +139,9 @@ def test_after_a_release_no_job_of_a_pending_claim_overtakes_the_released_ones(p
 
 def test_an_attempt_carries_the_id_and_permits_of_its_claim_and_the_error_of_its_key(parts):
     worker = parts(function=lambda number=0: None, concurrency=Limit(1, key=lambda number: 1 / number))
-    [job], id, permits = [each.job for each in worker.claim()], worker.id, (("limit", "key"),)
+    [job] = [each.job for each in worker.claim()]
+    id = worker.id
+    permits = (("limit", "key"),)
     worker.app._core.limit_registry.instances(job.id, job.task, job.args)
     worker.rejoin()
     worker.fetcher.begin([job], id, {job.id: permits})

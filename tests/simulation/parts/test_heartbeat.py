@@ -101,7 +101,8 @@ def test_a_reply_stops_no_job_that_has_ended_or_was_claimed_since_its_request(pa
 
 def test_lost_jobs_are_stopped_before_the_lease_counts_as_renewed(parts):
     worker = parts()
-    [lost], owned = worker.hold(), []
+    [lost] = worker.hold()
+    owned = []
     lost.on_interrupt(lambda: owned.append(worker.registration.owns(worker.id)))
     worker.rescue_job(lost)
     worker.sleep(LEASE)
@@ -111,7 +112,8 @@ def test_lost_jobs_are_stopped_before_the_lease_counts_as_renewed(parts):
 
 @pytest.mark.parametrize("renewal", ["heartbeat", "join"], ids=["heartbeat", "rejoin"])
 def test_a_lease_counts_from_the_request_and_not_from_its_late_reply(parts, renewal):
-    worker, late_replies = parts(), []
+    worker = parts()
+    late_replies = []
     worker.sleep(1)
     if renewal == "join":
         worker.store.leave(worker.id)
@@ -131,7 +133,9 @@ def test_a_lease_counts_from_the_request_and_not_from_its_late_reply(parts, rene
 
 def test_a_worker_that_the_store_has_dropped_stops_its_old_jobs_and_rejoins(parts):
     worker = parts()
-    [old], id, new = worker.hold(), worker.id, []
+    [old] = worker.hold()
+    id = worker.id
+    new = []
     worker.store.leave(id)
     worker.liveness.joined = lambda _id: new.extend(worker.hold())
     _, owner = run_heartbeat(worker)
@@ -216,6 +220,7 @@ def test_under_a_long_lease_only_an_idle_worker_waits_more_than_a_second(parts, 
 
 
 def test_the_jobs_of_other_versions_are_checked_against_the_limits(parts):
-    worker, backfill = parts(concurrency=1), Mock()
+    worker = parts(concurrency=1)
+    backfill = Mock()
     run_heartbeat(worker, 1.1, [backfill])
     assert (backfill.update_workers.called, backfill.step.called) == (True, True)

@@ -96,7 +96,8 @@ def test_a_notification_triggers_no_claim_on_a_channel_that_would_ignore_limits(
 
 def test_a_stream_of_outcomes_postpones_every_other_claim(parts):
     worker = parts(slots=2, concurrency=1)
-    claims, admits = Claims(worker), []
+    claims = Claims(worker)
+    admits = []
     for _ in range(4):
         worker.completer.add((with_permit(worker), SUCCEEDED))
         worker.poller.claim_again()
@@ -119,7 +120,8 @@ def test_a_worker_that_may_claim_no_more_gives_the_kept_slot_to_a_waiting_job(pa
     worker.task.enqueue()
     claims.exchange(CHANNEL, worker.id)
     worker.sleep(0.01)
-    [paced], [prefetched] = worker.started, worker.hold()
+    [paced] = worker.started
+    [prefetched] = worker.hold()
     worker.poller.expectation.next, worker.hooks.backlogged = Expected.HELD_JOB, True
     claims.exchange(CHANNEL, worker.id)
     worker.slots.end(paced, SUCCEEDED)
@@ -130,7 +132,8 @@ def test_a_worker_that_may_claim_no_more_gives_the_kept_slot_to_a_waiting_job(pa
 
 def test_a_job_that_outlives_a_forced_stop_is_not_released(parts):
     worker = parts(slots=2, concurrency=2)
-    claims, attempts = Claims(worker), [with_permit(worker), with_permit(worker)]
+    claims = Claims(worker)
+    attempts = [with_permit(worker), with_permit(worker)]
     outliving, returned = worker.slots.add(attempts)
     worker.shutdown.begin(0)
     for attempt in attempts:
@@ -165,7 +168,8 @@ def missed(worker, count=1):
 
 def test_of_the_jobs_that_missed_their_start_the_first_in_line_get_the_free_slots(parts):
     worker = parts(rate="20/s")
-    claims, (first, second) = Claims(worker), missed(worker, 2)
+    claims = Claims(worker)
+    first, second = missed(worker, 2)
     claims.exchange(CHANNEL, worker.id)
     worker.sleep(0.01)
     assert (worker.started, first.stop, first.reservation.misses) == ([first], None, 1)
@@ -175,7 +179,8 @@ def test_of_the_jobs_that_missed_their_start_the_first_in_line_get_the_free_slot
 @pytest.mark.parametrize("obstacle", ["recorded start", "near expiry", "no start time", "shutdown"])
 def test_a_job_that_missed_its_start_and_cannot_wait_is_released(parts, obstacle):
     worker = parts(rate="20/s")
-    claims, [attempt] = Claims(worker), missed(worker)
+    claims = Claims(worker)
+    [attempt] = missed(worker)
     match obstacle:
         case "recorded start":
             attempt.send_start()
@@ -191,7 +196,8 @@ def test_a_job_that_missed_its_start_and_cannot_wait_is_released(parts, obstacle
 
 def test_only_jobs_under_a_rate_decide_how_many_reserve_a_start_for_one_slot(parts):
     worker = parts(rate="20/s")
-    [paced], [slow] = missed(worker), worker.claim()
+    [paced] = missed(worker)
+    [slow] = worker.claim()
     slow.start_clock()
     worker.sleep(1)
     paced.start_clock()
@@ -218,7 +224,8 @@ def test_a_permit_is_not_handed_over_where_a_job_needs_several(parts):
 def test_a_full_limit_ends_prefetching_and_claiming(parts):
     worker = parts(slots=5, concurrency=4)
     worker.task.enqueue_many([()] * 5)
-    claims, limits = Claims(worker), worker.app._core.limit_registry
+    claims = Claims(worker)
+    limits = worker.app._core.limit_registry
     assert worker.fetcher.limit_prefetch.may_prefetch(limits)
     claims.exchange(CHANNEL, worker.id)
     assert (len(worker.started), worker.fetcher.limit_prefetch.may_prefetch(limits), worker.poller.asleep) == (4, False, True)
@@ -236,7 +243,9 @@ def test_jobs_without_a_rate_and_of_unknown_tasks_are_not_paced(parts):
 
 def test_a_missed_start_changes_the_outcome_of_no_other_job(parts):
     worker = parts(rate="20/s")
-    claims, _, [other] = Claims(worker), missed(worker), worker.claim()
+    claims = Claims(worker)
+    _ = missed(worker)
+    [other] = worker.claim()
     worker.completer.add((other, SUCCEEDED))
     claims.exchange(CHANNEL, worker.id)
     assert claims.sent[0][0] == [(other, SUCCEEDED)]
@@ -245,7 +254,8 @@ def test_a_missed_start_changes_the_outcome_of_no_other_job(parts):
 def test_after_a_missed_start_a_job_pays_its_cost_again_only_where_its_start_has_lapsed(parts):
     rates = [Limit("100/s", name=name, burst=50, cost=lambda units: units) for name in ("lapsed", "paid")]
     worker = parts(function=lambda units=5: None, rate=rates)
-    claims, [attempt] = Claims(worker), missed(worker)
+    claims = Claims(worker)
+    [attempt] = missed(worker)
     paid_until = {"lapsed": monotonic() + 0.5, "paid": monotonic() + 2}
     attempt.reserve(Reservation(rates=(("lapsed", ""), ("paid", "")), start_by=0.0, misses=0, paid_until=paid_until))
     claims.exchange(CHANNEL, worker.id)
@@ -255,7 +265,8 @@ def test_after_a_missed_start_a_job_pays_its_cost_again_only_where_its_start_has
 
 def test_a_missed_job_that_has_paid_all_its_rates_reserves_no_further_start(parts):
     worker = parts(rate="20/s")
-    claims, [attempt] = Claims(worker), missed(worker)
+    claims = Claims(worker)
+    [attempt] = missed(worker)
     attempt.reserve(
         Reservation(rates=(("rate of task", ""),), start_by=0.0, misses=0, paid_until={"rate of task": monotonic() + 2})
     )
@@ -265,7 +276,8 @@ def test_a_missed_job_that_has_paid_all_its_rates_reserves_no_further_start(part
 
 def test_the_final_outcome_of_a_job_that_outlives_a_forced_stop_is_written(parts):
     worker = parts(concurrency=1)
-    claims, attempt = Claims(worker), with_permit(worker)
+    claims = Claims(worker)
+    attempt = with_permit(worker)
     attempt.interrupt(SHUTDOWN)
     worker.slots.outliving.add(attempt)
     worker.completer.add((attempt, SUCCEEDED))

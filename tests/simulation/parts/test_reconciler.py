@@ -56,7 +56,10 @@ def test_the_lease_is_renewed_from_the_request_and_only_if_the_store_knows_the_w
 
 def test_a_lost_request_is_checked_again_and_deliveries_stop_before_each_check(parts):
     worker = parts()
-    reconciler, began, looks, active = reconciler_of(worker), monotonic(), [], []
+    reconciler = reconciler_of(worker)
+    began = monotonic()
+    looks = []
+    active = []
     reconciler.begin()
     for second in range(60):
         reconciler.update()

@@ -14,14 +14,17 @@ GONE = Released("gone")
 
 def test_jobs_get_the_slots_in_the_order_of_their_claim(parts):
     worker = parts(slots=2)
-    slots, attempts = worker.slots, worker.claim(5)
+    slots = worker.slots
+    attempts = worker.claim(5)
     assert (slots.add(attempts[:3]), slots.add(attempts[3:])) == (attempts[:2], [])
     assert (slots.take_waiting(1), [slots.next() for _ in range(3)], slots.free) == (attempts[4:], [*attempts[2:4], None], 1)
 
 
 def test_a_deferred_job_goes_first_at_its_time_unless_it_was_released(parts):
     worker = parts()
-    slots, (_, waiting), deferred = worker.slots, worker.hold(2), worker.claim(3)
+    slots = worker.slots
+    _, waiting = worker.hold(2)
+    deferred = worker.claim(3)
     slots.defer(deferred)
     slots.end(deferred[0], GONE)
     slots.start_deferred(deferred)
@@ -30,7 +33,8 @@ def test_a_deferred_job_goes_first_at_its_time_unless_it_was_released(parts):
 
 def test_deferred_jobs_reserve_their_slots_and_take_no_more(parts):
     worker = parts(slots=2)
-    slots, deferred = worker.slots, worker.claim(3)
+    slots = worker.slots
+    deferred = worker.claim(3)
     slots.deferred_per_slot = 3
     slots.defer(deferred)
     assert (slots.free, slots.load) == (1, 1)
@@ -40,7 +44,8 @@ def test_deferred_jobs_reserve_their_slots_and_take_no_more(parts):
 
 def test_an_abandoned_job_gives_up_its_slot_once_and_its_late_outcome_is_ignored(parts):
     worker = parts()
-    slots, (hung, second, _) = worker.slots, worker.hold(3)
+    slots = worker.slots
+    hung, second, _ = worker.hold(3)
     assert (slots.abandon(hung, GONE), slots.abandon(hung, GONE), slots.end(hung, SUCCEEDED)) == (True, None, False)
     assert (worker.started, slots.take_outcomes()) == ([second], [(hung, GONE)])
     assert slots.abandon(second, GONE)
@@ -48,7 +53,8 @@ def test_an_abandoned_job_gives_up_its_slot_once_and_its_late_outcome_is_ignored
 
 def test_beyond_the_capacity_an_abandoned_job_keeps_its_slot_until_it_returns(parts):
     worker = parts()
-    slots, (first, second, _) = worker.slots, worker.hold(3)
+    slots = worker.slots
+    first, second, _ = worker.hold(3)
     assert (slots.abandon(first, GONE), slots.abandon(second, GONE), worker.started) == (True, False, [second])
     worker.sleep(1)
     assert (slots.end(second, SUCCEEDED), slots.blocked_for()) == (True, 0)
@@ -56,7 +62,8 @@ def test_beyond_the_capacity_an_abandoned_job_keeps_its_slot_until_it_returns(pa
 
 def test_a_resumed_job_takes_the_next_free_slot_before_any_waiting_one(parts):
     worker = parts()
-    slots, (suspended, second, third) = worker.slots, worker.hold(3)
+    slots = worker.slots
+    suspended, second, third = worker.hold(3)
     assert (slots.suspend([suspended]), slots.suspend([suspended]), slots.load) == ([second], [], 2)
     slots.resume([suspended])
     assert (slots.end(second, SUCCEEDED), slots.next(), slots.free) == (True, None, 0)
@@ -65,7 +72,8 @@ def test_a_resumed_job_takes_the_next_free_slot_before_any_waiting_one(parts):
 
 def test_a_resumed_job_takes_a_slot_that_is_free(parts):
     worker = parts()
-    slots, attempts = worker.slots, worker.hold()
+    slots = worker.slots
+    attempts = worker.hold()
     slots.suspend(attempts)
     assert slots.free == 1
     slots.resume(attempts)
@@ -75,7 +83,8 @@ def test_a_resumed_job_takes_a_slot_that_is_free(parts):
 @pytest.mark.parametrize("then", ["ends", "is suspended again"])
 def test_a_resumed_job_that_has_no_slot_yet_frees_none(parts, then):
     worker = parts()
-    slots, (resumed, _, third) = worker.slots, worker.hold(3)
+    slots = worker.slots
+    resumed, _, third = worker.hold(3)
     slots.suspend([resumed])
     slots.resume([resumed])
     assert not (slots.end(resumed, SUCCEEDED) if then == "ends" else slots.suspend([resumed]))
@@ -84,7 +93,8 @@ def test_a_resumed_job_that_has_no_slot_yet_frees_none(parts, then):
 
 def test_a_suspended_job_that_is_abandoned_frees_no_second_slot(parts):
     worker = parts()
-    slots, (suspended, second, _) = worker.slots, worker.hold(3)
+    slots = worker.slots
+    suspended, second, _ = worker.hold(3)
     slots.suspend([suspended])
     assert (slots.abandon(suspended, GONE), worker.started, slots.end(suspended, SUCCEEDED)) == (True, [], False)
     assert slots.end(second, SUCCEEDED)
@@ -92,7 +102,8 @@ def test_a_suspended_job_that_is_abandoned_frees_no_second_slot(parts):
 
 def test_a_pause_takes_only_the_waiting_jobs_of_its_queue_or_task(parts):
     worker = parts()
-    slots, (_, waiting) = worker.slots, worker.hold(2)
+    slots = worker.slots
+    _, waiting = worker.hold(2)
     assert (slots.take_waiting_in(frozenset({"other"}), ("other",)), slots.waiting) == ([], 1)
     assert (slots.take_waiting_in(frozenset({"default"})), slots.next()) == ([waiting], None)
     _, waiting = worker.hold(2)
@@ -112,7 +123,9 @@ def test_a_stall_before_its_slot_keeps_the_job_from_starting(parts, stall, stop)
 @pytest.mark.parametrize("deferred", [False, True])
 def test_the_wait_for_a_slot_counts_from_when_the_job_could_start(parts, deferred):
     worker = parts()
-    slots, _, attempts = worker.slots, worker.hold(), worker.claim()
+    slots = worker.slots
+    _ = worker.hold()
+    attempts = worker.claim()
     if deferred:
         slots.defer(attempts)
     worker.sleep(1)

@@ -28,7 +28,8 @@ def state_after(worker, timeouts, seconds):
 @pytest.mark.parametrize(("options", "outcome"), [({}, Again), ({"at_most_once": True}, Failed)], ids=["plain", "once"])
 def test_a_thread_is_abandoned_at_its_timeout_and_not_before(parts, options, outcome):
     worker = parts(timeout=1, **options)
-    timeouts, (hung, following) = Timeouts(worker.slots), worker.hold(2)
+    timeouts = Timeouts(worker.slots)
+    hung, following = worker.hold(2)
     worker.slots.start_timer(hung)
     assert (state_after(worker, timeouts, 0.99), hung.stop) == ([], None)
     assert (state_after(worker, timeouts, 0.01), hung.stop, worker.started) == ([outcome], TIMED_OUT, [following])
@@ -41,7 +42,8 @@ def in_process():
 @pytest.mark.parametrize("function", [coroutine, in_process])
 def test_a_job_that_can_be_interrupted_has_five_seconds_to_stop(parts, function):
     worker = parts(function=function, timeout=1, isolated=function is in_process)
-    timeouts, [hung] = Timeouts(worker.slots), worker.hold()
+    timeouts = Timeouts(worker.slots)
+    [hung] = worker.hold()
     worker.slots.start_timer(hung)
     assert (state_after(worker, timeouts, 1), hung.interrupted) == ([], True)
     assert [state_after(worker, timeouts, seconds) for seconds in (4.99, 0.01)] == [[], [Again]]
@@ -51,7 +53,8 @@ def test_a_job_that_runs_at_most_once_fails_although_the_thread_that_decides_is_
     worker = parts(timeout=1, at_most_once=True)
     stall = Mock(side_effect=lambda *_: worker.sleep(1000))
     monkeypatch.setattr("rota.worker.dispatch.timeouts.conclude", stall)
-    timeouts, [hung] = Timeouts(worker.slots), worker.hold()
+    timeouts = Timeouts(worker.slots)
+    [hung] = worker.hold()
     worker.slots.start_timer(hung)
     assert [state_after(worker, timeouts, seconds) for seconds in (1, 4.99, 0.01)] == [[], [], [Failed]]
     assert stall.called
@@ -93,7 +96,8 @@ def hold_in_sequence(worker):
 @pytest.mark.parametrize(("timeout", "limit"), [(1, 60), (90, 90)])
 def test_a_sequence_waits_for_the_longer_of_the_timeout_and_a_minute(parts, caplog, timeout, limit):
     worker = parts(timeout=timeout)
-    timeouts, hung = Timeouts(worker.slots), hold_in_sequence(worker)
+    timeouts = Timeouts(worker.slots)
+    hung = hold_in_sequence(worker)
     following = worker.hold()
     assert (state_after(worker, timeouts, timeout), worker.started) == ([], following)
     assert (state_after(worker, timeouts, limit - 0.1), hung in worker.slots.unrecorded()) == ([], True)
@@ -103,7 +107,8 @@ def test_a_sequence_waits_for_the_longer_of_the_timeout_and_a_minute(parts, capl
 
 def test_the_timeout_of_a_step_sets_the_limit_of_the_wait(parts):
     worker = parts()
-    timeouts, hung = Timeouts(worker.slots), hold_in_sequence(worker)
+    timeouts = Timeouts(worker.slots)
+    hung = hold_in_sequence(worker)
     hung.time_out(StepTimeout("the step timed out", is_saved=True, timeout=90 * SECOND))
     assert [state_after(worker, timeouts, seconds) for seconds in (0, 89.9, 0.1)] == [[], [], [Snoozed]]
 
@@ -123,7 +128,9 @@ def test_a_shutdown_ends_the_wait_at_its_deadline_with_the_timeout(parts, caplog
 
 def test_a_call_with_a_debounced_item_waits_and_its_late_results_count_for_no_item(parts):
     worker = parts(timeout=1)
-    timeouts, [leader], [item] = Timeouts(worker.slots), worker.hold(), worker.claim()
+    timeouts = Timeouts(worker.slots)
+    [leader] = worker.hold()
+    [item] = worker.claim()
     item.job = replace(item.job, debounce_key="document")
     call = BatchCall(leader)
     call.others.append(item)

@@ -22,7 +22,8 @@ def test_no_message_is_lost_or_overtaken(store, run):
 
 
 def test_a_message_to_a_job_that_is_deleted_meanwhile_follows_its_unread_ones(store, monkeypatch):
-    job, append = envelopes.started(store, worker := join(store)), sql_envelopes.append_queries
+    job = envelopes.started(store, worker := join(store))
+    append = sql_envelopes.append_queries
     envelopes.send(store, 2)
 
     def append_after_the_end(*args, **options):

@@ -101,7 +101,8 @@ def plan(session: Session, query: str) -> str:
 
 def kept_plan(session: Session, query: str) -> str:
     """The plan that serves whatever the parameters are."""
-    which, connection = session.queries[query], session.driver()
+    which = session.queries[query]
+    connection = session.driver()
     # EXPLAIN (GENERIC_PLAN) needs Postgres 16. This session plans prepared statements generically on any version.
     connection.execute(b"prepare explained as " + which.text)
     try:

@@ -221,7 +221,8 @@ def test_the_finished_jobs_of_a_key_add_only_their_index_pages(rig: Rig) -> None
 @pytest.mark.parametrize("seed", range(2))
 @pytest.mark.slow
 def test_permits_pass_to_the_first_held_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
-    chance, caller = random.Random(seed), rig.connect()
+    chance = random.Random(seed)
+    caller = rig.connect()
     first = "select id::text from rota_jobs where state = 'held' order by priority desc, due, id limit %s"
     running = rig.admit(3, jobs=60)
     for _ in range(20):
@@ -295,7 +296,8 @@ def test_a_pruning_batch_resumes_where_the_previous_full_batch_ended(rig: Rig) -
 
     def counted(func: Any, **options: Any) -> Any:
         def batch(run: Any) -> Any:
-            before, result = run("pages", {}), func(run)
+            before = run("pages", {})
+            result = func(run)
             pages.append(run("pages", {})[0][0] - before[0][0])
             return result
 
@@ -359,7 +361,8 @@ def test_new_priorities_and_queues_are_found_in_order(rig: Rig) -> None:
 
 @pytest.mark.slow
 def test_a_claim_that_is_rolled_back_hides_no_job(rig: Rig) -> None:
-    job, rival = rig.add(), rig.connect()
+    job = rig.add()
+    rival = rig.connect()
     rival.execute("update rota_jobs set worker = 'rival'")
     rig.survey()
     assert rig.claim() == []
@@ -400,7 +403,8 @@ def test_the_follower_of_a_parent_that_ends_late_is_released(rig: Rig, surveys_a
 @pytest.mark.slow
 def test_claims_take_the_first_jobs_whatever_other_processes_change(rig: Rig, seed: int) -> None:
     """The changes are those of releases, rescues, promotions, limits and edits, and send no notification."""
-    chance, caller = random.Random(seed), rig.connect()
+    chance = random.Random(seed)
+    caller = rig.connect()
     changes = ["state = 'queued', worker = null", "state = 'held'", "priority = priority + 1", "due = due / 2", "queue = 'q2'"]
     first = "select id::text from rota_jobs where state = 'queued' and worker is null order by priority desc, due, id limit %s"
     for _ in range(60):
@@ -467,7 +471,9 @@ def test_checks_are_rarer_with_more_connections_until_a_snapshot_is_found(rig: R
 @pytest.mark.slow
 def test_a_worker_finds_a_late_job_without_a_notification(rig: Rig, pooler: bool, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 0.05)
-    caller, ran, surveyed = rig.connect(), threading.Event(), threading.Event()
+    caller = rig.connect()
+    ran = threading.Event()
+    surveyed = threading.Event()
     rig.add("unheard of", due="0", on=caller)
     renew = ranges.Ranges._renew
     monkeypatch.setattr(ranges.Ranges, "_renew", lambda *args: (renew(*args), surveyed.set()))

@@ -114,7 +114,8 @@ def test_a_claim_skips_the_jobs_that_another_is_taking(store, rival, how):
 
 def test_a_resumed_claim_skips_locked_jobs_at_every_priority(store, rival):
     worker = join(store)
-    last, taken = running(store, worker), [job(priority=priority) for priority in (1, 0, -1)]
+    last = running(store, worker)
+    taken = [job(priority=priority) for priority in (1, 0, -1)]
     put(store, *taken)
     rival.takes(*(each.id for each in taken))
     assert rival.does_not_delay(store.claim, ClaimRequest(worker, ("default",), 9, behind={"default": last}), NOW) == []

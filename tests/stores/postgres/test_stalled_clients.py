@@ -102,7 +102,8 @@ def test_a_stalled_worker_is_disconnected_even_if_its_user_sets_another_role(pos
 
 
 def test_a_rescue_does_not_wait_for_a_partition_and_tries_again(store: Store, url: str) -> None:
-    dead, job = worker(store), new_id()
+    dead = worker(store)
+    job = new_id()
     store.insert([NewJob(job, task="t", queue="q", args="[[],{}]")])
     store.admit(ClaimRequest(dead, ("q",), limit=1, slots=1), DeclaredLimits({"t": {"concurrency": 1}}))
     store.expire(dead)

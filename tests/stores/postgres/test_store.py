@@ -68,7 +68,8 @@ def test_a_claim_and_a_small_batch_are_one_round_trip(store: Store, monkeypatch:
 def test_a_claim_of_held_jobs_is_six_round_trips(store: Store, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ranges, "_CHECK_INTERVAL", 3600)
     monkeypatch.setattr(ranges, "_SURVEY_INTERVAL", (3600, 3600))
-    request, limits = ClaimRequest(worker(store), ("q",), limit=8, slots=8, starts=8), DeclaredLimits({"t": {"rate": "1/s"}})
+    request = ClaimRequest(worker(store), ("q",), limit=8, slots=8, starts=8)
+    limits = DeclaredLimits({"t": {"rate": "1/s"}})
     store.insert(jobs := [NewJob(new_id(), task="t", queue="q", args="[[],{}]") for _ in range(3)], NOW)
     assert store.admit(request, limits, NOW).held == 2
     claimed = []

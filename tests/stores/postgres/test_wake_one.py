@@ -90,7 +90,8 @@ def test_all_workers_wake_for_a_scheduled_job_or_if_one_lacks_its_own_channel(
 
 
 def test_an_item_wakes_a_worker_only_if_it_is_due_first_or_fills_its_batch(store: Store, idle: Idle) -> None:
-    channel, context = idle(own_channel=False), with_group(None, Group("a" * 32, 4, 60 * SECOND))
+    channel = idle(own_channel=False)
+    context = with_group(None, Group("a" * 32, 4, 60 * SECOND))
     for delay, wakes in ((60, 1), (60, 0), (30, 1), (60, 1)):
         store.insert([new(context=context, delay=delay * SECOND)])
         assert len(woken([channel], wakes)) == wakes
@@ -118,7 +119,8 @@ def test_a_busy_worker_is_passed_over(url: str, monkeypatch: pytest.MonkeyPatch)
     monkeypatch.setattr(channel_module, "_STANDBY_SECONDS", NEVER)
     monkeypatch.setattr("rota.worker.dispatch.poller._RECHECK_DELAYS", ())
     with Rota(url) as app, ExitStack() as stack:
-        started, done = threading.Semaphore(0), threading.Event()
+        started = threading.Semaphore(0)
+        done = threading.Event()
 
         @app.task(name="t")
         def task() -> None:

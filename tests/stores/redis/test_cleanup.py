@@ -148,7 +148,8 @@ def test_each_sweep_of_logs_resumes_where_the_last_one_ended(store, keys: Redis)
 
 @pytest.mark.slow
 def test_values_are_dumped_from_among_more_keys_than_one_scan_reads(store, keys: Redis) -> None:
-    values, names = store.key_values(), {str(number) for number in range(30)}
+    values = store.key_values()
+    names = {str(number) for number in range(30)}
     for name in names:
         values.set(name, b"value", keep=None)
     others = [f"other:{number}" for number in range(3_000)]

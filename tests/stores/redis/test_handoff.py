@@ -62,7 +62,9 @@ def queued_now(store: Store) -> str:
 
 
 def test_a_job_with_a_limit_is_not_delivered(store: Store) -> None:
-    worker, limited, plain = sleeper(store), new(task="limited", queue="other"), new()
+    worker = sleeper(store)
+    limited = new(task="limited", queue="other")
+    plain = new()
     request = ClaimRequest(worker, ("default", "other"), 5, plain_only=PlainOnly(names=(), tasks=("limited",), by_key=False))
     with open_channel(store) as channel, closing(Wakeup()) as wakeup:
         channel.wait(AWHILE, wakeup, request)
@@ -76,7 +78,8 @@ def deliverable(worker: str, size: int = 2) -> ClaimRequest:
 
 
 def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_they_end(store: Store) -> None:
-    worker, (first, second) = sleeper(store), (new(task="call") for _ in range(2))
+    worker = sleeper(store)
+    first, second = (new(task="call") for _ in range(2))
     with open_channel(store) as channel, closing(Wakeup()) as wakeup:
         channel.wait(AWHILE, wakeup, deliverable(worker))
         put(store, first)
@@ -95,7 +98,8 @@ def test_delivered_jobs_take_at_most_half_of_the_permits_and_hold_them_until_the
 def test_a_job_is_delivered_only_if_its_limit_would_admit_it(url: str, store: Store, obstacle: str | None) -> None:
     app = Rota(url, clock=lambda: to_datetime(NOW))
     call = app.task(name="call", concurrency=Limit(1, name="api"))(lambda: None)
-    worker, busy = sleeper(store), join(store)
+    worker = sleeper(store)
+    busy = join(store)
     call.enqueue_many([()] * (2 if obstacle == "held" else 1))
     [running] = store.admit(ClaimRequest(busy, ("default",), 2, slots=2), app._core.limit_registry, NOW).claimed
     if obstacle == "override":

@@ -99,7 +99,8 @@ def test_a_worker_keeps_its_lease_and_runs_other_jobs_during_a_large_rescue(
         def task(number: int) -> None:
             ran[number] += 1
 
-        rescue, between = type(store).rescue, []
+        rescue = type(store).rescue
+        between = []
 
         def rescue_and_run_a_job(*args, **options):
             if (rescued := rescue(*args, **options)).lost:

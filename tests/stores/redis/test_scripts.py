@@ -91,7 +91,8 @@ def test_only_flags_remove_the_guards_of_a_script() -> None:
 
 def unmade(text: str) -> list[str]:
     """What a script uses and neither makes before nor is given, in the order of the letters."""
-    made, lacking = set(GIVEN), set[str]()
+    made = set(GIVEN)
+    lacking = set[str]()
     for line in _code(text).splitlines():
         made |= {word for way in MADE for names in re.findall(way, line) for word in re.findall(r"[\w.]+", names)}
         lacking |= set(USED.findall(line)) - made - WORDS

@@ -115,7 +115,8 @@ def test_a_page_of_very_large_jobs_is_assembled_from_several_replies(store: Stor
 @pytest.mark.parametrize("others", [0, 1_500], ids=["few jobs", "many jobs"])
 def test_an_unfinished_job_is_not_missed_while_it_changes_its_state(store: Store, others: int) -> None:
     put(store, *(new(queue="other", delay=MINUTE) for _ in range(others)))
-    id, worker = queued(store), join(store)
+    id = queued(store)
+    worker = join(store)
     moves = 300
 
     def move(clone: Store) -> list[bool]:

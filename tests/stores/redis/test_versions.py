@@ -168,7 +168,8 @@ def run_and_retry(app: Rota, done: Tasks) -> None:
     many = done.count.enqueue_many([(f"{number}",) for number in range(1_200)])
     keyed = [done.count.using(key="k", delay=3_600, priority=9).enqueue("keyed") for _ in range(3)]
     keyed[0].edit(delay=0.2)
-    stumbled, failed = done.stumble.enqueue(), done.fail.enqueue()
+    stumbled = done.stumble.enqueue()
+    failed = done.fail.enqueue()
     eventually(lambda: app.stats().states[State.SUCCEEDED] == 1_202 and failed.refresh().status is State.FAILED)
     assert len({job.id for job in keyed}) == 1
     assert set(done.ran.values()) == {1}
@@ -189,7 +190,8 @@ def hold(app: Rota, done: Tasks) -> None:
 def look_and_change(app: Rota, done: Tasks) -> None:
     running = done.wait.enqueue()
     eventually(lambda: running.id in done.waiting)
-    paused, late = done.wait.using(queue="quiet").enqueue(), done.count.using(delay=3_600).enqueue("late")
+    paused = done.wait.using(queue="quiet").enqueue()
+    late = done.count.using(delay=3_600).enqueue("late")
     assert "paused" in str(app.explain(paused.id))
     assert [job.id for job in app.jobs(task="wait")] == [paused.id, running.id]
     running.cancel()

@@ -29,7 +29,8 @@ def test_a_parent_whose_key_was_deleted_does_not_leave_its_followers_waiting(sto
 def test_children_beyond_one_script_are_added_once(store):
     worker = join(store)
     job = running(store, worker)
-    first, others = [new() for _ in range(2_000)], [new() for _ in range(3_000)]
+    first = [new() for _ in range(2_000)]
+    others = [new() for _ in range(3_000)]
     for children in (first, first, others):
         assert store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
     assert row(store, job.id).waits == 2_000
@@ -51,7 +52,8 @@ def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
 
 def test_followers_share_a_large_result(store, keys):
     worker = join(store)
-    parent, result = running(store, worker), f'"{"x" * 100_000}"'
+    parent = running(store, worker)
+    result = f'"{"x" * 100_000}"'
     followers = [queued(store, after=after(parent.id, output=True)) for _ in range(10)]
     finish(store, worker, parent, Succeeded(result), keep=False)
     assert {store.links(id, 1)[0].result for id in followers} == {result}

@@ -134,12 +134,14 @@ def test_a_store_whose_tables_were_all_dropped_is_rebuilt(url, db):
 
 @pytest.mark.full(unless="sqlite")
 def test_any_dropped_tables_are_created_again(url, db):
-    before, tables = shape(db), migrate.tables(db.dialect.name.removesuffix("ql"), 10_000)
+    before = shape(db)
+    tables = migrate.tables(db.dialect.name.removesuffix("ql"), 10_000)
     for dropped in [*([table] for table in tables[1:]), tables[1:], tables]:
         drop(db, *dropped)
         with Rota(url) as app:
             steps = [f"restore_{table}" for table in dropped]
-            pending, done = [migration.name for migration in app.pending()], app.migrate()
+            pending = [migration.name for migration in app.pending()]
+            done = app.migrate()
             for names in (pending, done):  # Postgres builds some indexes in steps of their own
                 assert [name for name in names if "_index_" not in name] == steps
             assert app.migrate() == []

@@ -37,7 +37,8 @@ def notes(url: str) -> int:
 def test_permit_records_do_not_grow_with_the_number_of_finished_jobs(
     store: Store, store_url: str, size: int, jobs: int, enough: int
 ) -> None:
-    limits, worker = mail(concurrency=size), join_worker(store)
+    limits = mail(concurrency=size)
+    worker = join_worker(store)
     put(store, *(job() for _ in range(jobs)))
     most = 0
     while claims := admit_all(store, worker, limits, slots=15):
@@ -61,7 +62,8 @@ def test_permit_records_are_pruned_with_their_partitions(store: Store, store_url
 
 def test_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> None:
     """Each key creates a partition, and a worker may see thousands a second."""
-    limits, worker = mail(concurrency=Limit(1, key=lambda tenant: tenant)), join_worker(store)
+    limits = mail(concurrency=Limit(1, key=lambda tenant: tenant))
+    worker = join_worker(store)
     put(store, *(job(arguments={"tenant": tenant}) for tenant in range(90)))
     claims = admit_all(store, worker, limits, slots=90)
     store.finish(worker, [completion_of(claimed) for claimed in claims], now=NOW)
@@ -71,7 +73,8 @@ def test_pruning_keeps_up_with_many_new_keys(store: Store, store_url: str) -> No
 
 
 def test_a_lowered_limit_counts_only_the_jobs_that_are_still_running(store: Store) -> None:
-    limits, worker = mail(concurrency=1_000), join_worker(store)
+    limits = mail(concurrency=1_000)
+    worker = join_worker(store)
     put(store, *(job() for _ in range(40)))
     first = admit(store, worker, limits, slots=30).claimed
     assert len(first) == 30
@@ -85,7 +88,9 @@ def test_a_lowered_limit_counts_only_the_jobs_that_are_still_running(store: Stor
 
 def test_permits_of_jobs_that_ended_elsewhere_are_not_counted_near_the_limit(store: Store) -> None:
     """A lost worker gives nothing back itself."""
-    limits, worker, other = mail(concurrency=20), join_worker(store), join_worker(store)
+    limits = mail(concurrency=20)
+    worker = join_worker(store)
+    other = join_worker(store)
     put(store, *(job() for _ in range(40)))
     assert len(admit_all(store, worker, limits, slots=20)) == 20
     assert admit_all(store, other, limits) == []

@@ -269,7 +269,8 @@ def test_a_worker_logs_the_deletion_and_serves_the_new_file(path: Path, caplog: 
 
 @pytest.mark.slow
 def test_a_job_that_a_restored_backup_shows_as_running_is_run_again(path: Path) -> None:
-    backup, runs = path.with_name("backup.db"), []
+    backup = path.with_name("backup.db")
+    runs = []
     with Rota(f"sqlite:///{path}") as app:
 
         @app.task

@@ -155,7 +155,9 @@ def test_an_old_libpq_gives_up_on_a_silent_server_under_gevent(postgres_shop: Sh
 @on_drivers("psycopg, async")
 def test_the_event_loop_runs_while_work_waits_for_its_abort(shop: Shop, driver, monkeypatch) -> None:
     work = Work(shop, driver, shop.app)
-    is_cancelling, loop_has_run, seen = threading.Event(), threading.Event(), []
+    is_cancelling = threading.Event()
+    loop_has_run = threading.Event()
+    seen = []
 
     def slow_cancel(_connection) -> None:
         is_cancelling.set()
@@ -233,7 +235,9 @@ def test_the_connection_of_a_resource_is_dropped_if_stuck_work_blocks_the_rollba
 
 @pytest.mark.parametrize("library", ["asyncpg", "SQLAlchemy"])
 def test_the_async_connection_of_a_resource_serves_the_next_job(postgres_shop: Shop, library: str, caplog) -> None:
-    shop, app, is_raw = postgres_shop, Rota("memory://"), library == "asyncpg"
+    shop = postgres_shop
+    app = Rota("memory://")
+    is_raw = library == "asyncpg"
 
     @app.resource
     async def kept():
@@ -447,7 +451,9 @@ def test_a_job_waits_for_a_kept_connection_that_interrupted_work_still_has(postg
 @pytest.mark.parametrize("in_transaction", [True, False])
 def test_a_resource_can_replace_the_connection_of_a_hung_job(postgres_shop: Shop, in_transaction: bool, monkeypatch, caplog):
     monkeypatch.setattr(abort, "_HUNG_AFTER", 0)
-    shop, app, reply = postgres_shop, postgres_shop.app, threading.Event()
+    shop = postgres_shop
+    app = postgres_shop.app
+    reply = threading.Event()
     first, second = (psycopg.connect(shop.url, autocommit=True) for _ in range(2))
     kept = app.resource(lambda: nullcontext({"connection": first}))
 
@@ -482,7 +488,8 @@ def test_a_resource_can_replace_the_connection_of_a_hung_job(postgres_shop: Shop
 
 
 def test_a_transaction_does_not_initialize_the_thread_local_of_another_resource() -> None:
-    app, threads = Rota("memory://"), []
+    app = Rota("memory://")
+    threads = []
 
     class Clients(threading.local):
         def __init__(self) -> None:

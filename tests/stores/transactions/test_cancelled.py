@@ -77,7 +77,8 @@ def test_a_coroutine_that_is_cancelled_while_it_waits_to_begin_leaves_no_transac
     async def main() -> None:
         async with aiosqlite.connect(path, isolation_level=None) as connection:
             with closing(sqlite3.connect(path, isolation_level=None)) as other:
-                reached, loop = asyncio.Event(), asyncio.get_running_loop()
+                reached = asyncio.Event()
+                loop = asyncio.get_running_loop()
                 other.execute("begin immediate")
                 await connection.set_trace_callback(
                     lambda text: loop.call_soon_threadsafe(reached.set) if text == "begin immediate" else None

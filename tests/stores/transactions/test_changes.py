@@ -51,7 +51,8 @@ def test_changes_follow_the_transaction(shop: Shop, driver: tuple[str, str]) -> 
 
 
 def test_a_change_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> None:
-    app, job = sqlite_shop.app, sqlite_shop.send_receipt.enqueue(1)
+    app = sqlite_shop.app
+    job = sqlite_shop.send_receipt.enqueue(1)
 
     async def cancel(driver: str, url: str, remedy: str) -> None:
         async with SQLITE[driver][0](url) as own:
@@ -64,7 +65,8 @@ def test_a_change_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> No
 
 
 def test_a_running_job_is_not_left_locked(postgres_shop: Shop, caplog: pytest.LogCaptureFixture) -> None:
-    app, jobs = postgres_shop.app, [postgres_shop.send_receipt.enqueue(number) for number in range(2)]
+    app = postgres_shop.app
+    jobs = [postgres_shop.send_receipt.enqueue(number) for number in range(2)]
     [claimed] = app.store.claim(ClaimRequest(join(app.store, now=None), ("default",), 1))
     with psycopg.connect(postgres_shop.url) as connection, app.within(connection):
         app.change(Transition.CANCEL, [job.id for job in jobs])

@@ -171,7 +171,8 @@ def test_a_resource_that_a_step_reads_beside_an_object_is_rewound_by_the_task(wo
 @PSYCOPG
 @pytest.mark.parametrize("change", ["drains a lasting queue", "fills a set in a branch"])
 def test_a_conflict_of_a_step_without_retries_loses_no_rows(work: Work, change: str) -> None:
-    calls, inbox = [], deque()
+    calls = []
+    inbox = deque()
 
     @work.app.task
     def restock() -> None:
@@ -195,7 +196,8 @@ def test_a_conflict_of_a_step_without_retries_loses_no_rows(work: Work, change: 
 
 @PSYCOPG
 def test_a_lasting_argument_that_has_moved_is_rewound_by_the_task(work: Work) -> None:
-    offsets, cursor = [], SimpleNamespace(page=SimpleNamespace())
+    offsets = []
+    cursor = SimpleNamespace(page=SimpleNamespace())
 
     @work.app.task
     def restock() -> None:
@@ -272,7 +274,8 @@ def declare(shop: Shop, level: str = "repeatable read"):
 
 @pytest.mark.parametrize("in_step", [False, True])
 def test_progress_followers_signals_and_streams_cause_no_conflict(postgres_shop: Shop, in_step: bool) -> None:
-    app, db = postgres_shop.app, declare(postgres_shop)
+    app = postgres_shop.app
+    db = declare(postgres_shop)
     follow = app.task(name="follow")(lambda: None)
     followers = []
 
@@ -307,7 +310,8 @@ def test_progress_followers_signals_and_streams_cause_no_conflict(postgres_shop:
 
 
 def test_parallel_steps_of_a_retried_job_cause_no_conflict(postgres_shop: Shop) -> None:
-    app, db = postgres_shop.app, declare(postgres_shop)
+    app = postgres_shop.app
+    db = declare(postgres_shop)
 
     @app.task(name="pay", max_attempts=2, retry=0)
     async def pay() -> None:
@@ -334,7 +338,8 @@ def test_parallel_steps_of_a_retried_job_cause_no_conflict(postgres_shop: Shop) 
 
 
 def test_a_shielded_job_can_be_rescued(postgres_shop: Shop) -> None:
-    app, db = postgres_shop.app, declare(postgres_shop)
+    app = postgres_shop.app
+    db = declare(postgres_shop)
 
     @app.task(name="pay")
     def pay() -> None:
@@ -348,7 +353,8 @@ def test_a_shielded_job_can_be_rescued(postgres_shop: Shop) -> None:
 
 @pytest.mark.slow
 def test_progress_shows_during_a_transaction_at_read_committed(postgres_shop: Shop) -> None:
-    app, db = postgres_shop.app, declare(postgres_shop, "read committed")
+    app = postgres_shop.app
+    db = declare(postgres_shop, "read committed")
 
     @app.task(name="pay", max_attempts=1)
     def pay() -> None:

@@ -275,7 +275,8 @@ def test_a_task_that_ends_the_transaction_fails(work: Work, driver: tuple[str, s
         if isawaitable(ending := getattr((await work.own()).connection, end)()):
             await ending
 
-    job, kept = work.run(task, max_attempts=2), [1] * (end == "commit" and "Session" not in driver[1])
+    job = work.run(task, max_attempts=2)
+    kept = [1] * (end == "commit" and "Session" not in driver[1])
     assert f"remove the call of {end}()" in job.reason
     assert (str(job.status), job.attempt, work.found()) == ("failed", 1 if end == "commit" else 2, (kept, kept))
 
@@ -390,7 +391,8 @@ def test_an_async_task_is_refused_djangos_transaction(work: Work) -> None:
 @ELSEWHERE
 @pytest.mark.slow(unless="^sqlite3|joined.*asyncpg")
 def test_a_cancellation_of_another_job_joins_the_transaction(work: Work) -> None:
-    other, seen = work.receipt.enqueue(9), []
+    other = work.receipt.enqueue(9)
+    seen = []
 
     async def task() -> None:
         await work.order(1)
@@ -421,11 +423,13 @@ def test_a_savepoint_discards_its_jobs(work: Work) -> None:
 @TWO
 @ELSEWHERE
 def test_messages_signals_and_schedules_join_the_transaction(work: Work) -> None:
-    app, cart = work.app, work.app.named("cart").using(queue="carts")
+    app = work.app
+    cart = work.app.named("cart").using(queue="carts")
     waiting = cart.using(key="open").post("item", 0)
 
     async def task() -> None:
-        own, attempt = await work.own(), current_job().attempt
+        own = await work.own()
+        attempt = current_job().attempt
         assert await work.call(waiting, "signal", "paid", attempt)
         assert await work.call(waiting, "post", "item", attempt, connection=own.connection)
         assert await work.call(cart.using(key="open"), "post", "item", attempt)
@@ -466,7 +470,9 @@ def test_other_threads_and_asyncio_tasks_join_the_transaction(work: Work) -> Non
 @on_drivers("aiosqlite")
 @ELSEWHERE
 def test_a_branch_that_outlives_a_rollback_sends_nothing(work: Work) -> None:
-    refused, failed, branches = threading.Event(), asyncio.Event(), []
+    refused = threading.Event()
+    failed = asyncio.Event()
+    branches = []
 
     @work.app.around
     async def alert(job):
@@ -637,7 +643,8 @@ def test_an_isolated_batch_commits_only_its_successful_items(sqlite_shop: Shop) 
 @TWO
 def test_eager_jobs_run_after_the_commit(shop: Shop, driver: tuple[str, str]) -> None:
     with Rota(eager=True) as app:
-        work, seen = Work(shop, driver, app), []
+        work = Work(shop, driver, app)
+        seen = []
         app.task(name="send_receipt")(lambda number: seen.append(rows(shop)))
 
         async def pay() -> None:
@@ -685,7 +692,8 @@ def test_a_tests_rollback_undoes_the_writes_of_the_jobs_that_it_drained(
 @on_drivers("sqlite3")
 @pytest.mark.parametrize("elsewhere", [True])
 def test_jobs_wait_for_a_store_that_is_unavailable_after_the_commit(work: Work, monkeypatch: pytest.MonkeyPatch) -> None:
-    insert, outages = work.app.store.insert, [StoreUnavailable("down")]
+    insert = work.app.store.insert
+    outages = [StoreUnavailable("down")]
 
     async def pay() -> None:
         await work.order(1)
@@ -737,7 +745,8 @@ def test_a_second_connection_or_store_cannot_join_the_jobs_transaction(work: Wor
 
 
 def test_a_connection_that_two_jobs_share_is_refused(postgres_shop: Shop) -> None:
-    app, both = postgres_shop.app, threading.Barrier(2, timeout=PATIENCE)
+    app = postgres_shop.app
+    both = threading.Barrier(2, timeout=PATIENCE)
     with closing(psycopg.connect(postgres_shop.url)) as shared:
 
         @app.transaction

@@ -316,7 +316,8 @@ def test_sqlite3_keeps_its_trace_callback_outside_tests(sqlite_shop: Shop) -> No
 def test_a_fastapi_dependency_that_does_not_commit_is_reported_unless_the_route_raised(
     sqlite_shop: Shop, reports: Reports, kind: str
 ) -> None:
-    shop, web = sqlite_shop, FastAPI()
+    shop = sqlite_shop
+    web = FastAPI()
 
     def sync_db() -> Iterator[Session]:
         with an_engine(shop.url) as engine, sqlmodel.Session(engine) as session:

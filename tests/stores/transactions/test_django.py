@@ -256,7 +256,8 @@ def elsewhere(sqlite_shop: Shop) -> Iterator[Any]:
 
 def test_a_refused_job_skips_no_later_callback(sqlite_shop: Shop, elsewhere: Any, caplog: pytest.LogCaptureFixture) -> None:
     app, seen = sqlite_shop.app, []
-    parent, task = app.send("parent"), sqlite_shop.send_receipt.using(connection=elsewhere)
+    parent = app.send("parent")
+    task = sqlite_shop.send_receipt.using(connection=elsewhere)
     with pytest.raises(JobNotFound), transaction.atomic("shop"):
         lost = task.using(after=parent).enqueue_many([(0,)] * 25)
         parent.post("note", connection=elsewhere)

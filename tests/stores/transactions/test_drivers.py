@@ -51,7 +51,8 @@ def test_a_lasting_key_commits_and_rolls_back_with_its_job(shop: Shop, on: On) -
                 await own.enqueue(once, 7)
                 raise Undone
         async with own.transaction():
-            first, second = await own.enqueue(once, 8), await own.enqueue(once, 9)
+            first = await own.enqueue(once, 8)
+            second = await own.enqueue(once, 9)
             assert (first.existed, second.existed, shop.app.lasting_keys()) == (False, True, [])
         assert shop.found() == ([], [8])
         first.delete()

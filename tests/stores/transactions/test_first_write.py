@@ -73,7 +73,8 @@ def test_a_rollback_undoes_every_kind_of_first_write(sqlite_shop: Shop, name: st
                         raise Undone
                 assert stored() == before, write
 
-    before, (opener, blocking) = stored(), OPENERS[name]
+    before = stored()
+    opener, blocking = OPENERS[name]
     driven(use(), blocking)
 
 

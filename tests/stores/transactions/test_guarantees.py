@@ -55,7 +55,8 @@ def check_a_running_query_ends(work: Work) -> None:
     seen = []
 
     async def pay() -> None:
-        own, attempt = await work.own(), attempt_of(current_job())
+        own = await work.own()
+        attempt = attempt_of(current_job())
         await own.run(LOCK)
         threading.Thread(
             target=lambda: eventually(lambda: work.shop._look(IS_SLEEPING)) and attempt.interrupt(CANCELLED)

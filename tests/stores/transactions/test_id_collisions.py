@@ -54,7 +54,8 @@ def test_a_collision_adds_nothing_even_if_the_caller_commits(shop: Shop, on: Cal
 
 
 def test_a_collision_fails_only_its_own_coroutine(postgres_shop: Shop) -> None:
-    store, taken = postgres_shop.app.store, new_id()
+    store = postgres_shop.app.store
+    taken = new_id()
     store.insert([receipt(taken, 0)])
     jobs = [receipt(taken if number == 20 else new_id(), number) for number in range(1, 21)]
     batcher = AsyncBatcher(store.insert)

@@ -58,7 +58,8 @@ def test_a_message_that_is_committed_after_its_job_has_succeeded_gets_a_new_job(
 
 
 def test_an_open_enqueue_under_the_key_delays_the_hand_over_but_not_the_worker(postgres_shop: Shop) -> None:
-    app, task = postgres_shop.app, reader(postgres_shop, read := list[int]())
+    app = postgres_shop.app
+    task = reader(postgres_shop, read := list[int]())
     first = task.post("n", 1)
     with psycopg.connect(postgres_shop.url) as sender, psycopg.connect(postgres_shop.url) as enqueuer:
         task.using(connection=sender).post("n", 2)

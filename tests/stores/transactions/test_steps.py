@@ -14,7 +14,8 @@ pytestmark = MAIN_DRIVERS
 
 async def step(own, name, work, within=False):
     """Run a coroutine function as a step, in the driver's idiom."""
-    job, connection = current_job(), (own.connection,) if within else ()
+    job = current_job()
+    connection = (own.connection,) if within else ()
     if not own.blocking:
         return await (job.astep_within if within else job.astep)(*connection, name, work)
 

@@ -25,7 +25,8 @@ def test_a_reported_limit_holds_every_job_under_it_until_the_cooldown_ends(clock
             raise Retry(30, "busy", limit=True)
 
     clocked.task(name="ask", rate=partner)(lambda: None)
-    job, other = send.enqueue(), clocked.send("ask")
+    job = send.enqueue()
+    other = clocked.send("ask")
     assert [event.kind for event in clocked.drain()] == [EventKind.AGAIN]
     assert states(job, other) == ["scheduled", "held"]
     assert "a job hit an external limit and requested a cooldown" in str(other.explain())

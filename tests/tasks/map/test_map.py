@@ -40,7 +40,9 @@ def inverse_of(app):
 @pytest.mark.all_stores
 @pytest.mark.slow
 def test_results_keep_their_order_across_windows_and_are_read_in_bulk(app, monkeypatch):
-    inverse, reads, rows = inverse_of(app), [], app._core.client.stored_rows
+    inverse = inverse_of(app)
+    reads = []
+    rows = app._core.client.stored_rows
     monkeypatch.setattr(app._core.client, "stored_rows", lambda ids, **options: reads.append(len(ids)) or rows(ids, **options))
     with working(app):
         assert list(inverse.map(range(1, 251), buffersize=100)) == [1 / number for number in range(1, 251)]
@@ -48,7 +50,8 @@ def test_results_keep_their_order_across_windows_and_are_read_in_bulk(app, monke
 
 
 def test_an_endless_iterable_is_read_only_a_window_ahead(app):
-    inverse, numbers = inverse_of(app), itertools.count(1)
+    inverse = inverse_of(app)
+    numbers = itertools.count(1)
     with working(app):
         results = inverse.map(numbers, buffersize=8)
         assert list(itertools.islice(results, 20))[-1] == 1 / 20
@@ -228,7 +231,9 @@ def test_a_slow_iterable_is_not_read_a_whole_window_ahead(monkeypatch):
 
 @pytest.mark.all_stores
 def test_an_insert_whose_reply_is_lost_is_repeated_and_adds_no_job(app, monkeypatch):
-    inverse, enqueue, calls = inverse_of(app), app._core.client.enqueue, itertools.count()
+    inverse = inverse_of(app)
+    enqueue = app._core.client.enqueue
+    calls = itertools.count()
 
     def lose_second_reply(*args):
         jobs = enqueue(*args)
@@ -292,7 +297,9 @@ def test_other_items_continue_while_one_awaits_a_retry_and_the_log_names_it(app,
     monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
     monkeypatch.setattr("rota.tasks.map.run._MAX_WINDOWS", 5)
     monkeypatch.setattr("rota._utils.progress_bar._LINE_INTERVAL", 0)
-    ran, numbers, results = [], itertools.count(), []
+    ran = []
+    numbers = itertools.count()
+    results = []
     mapped = stuck_at_zero(app, ran).map(numbers, buffersize=4, progress=True, return_exceptions=True)
     thread = threading.Thread(target=lambda: results.extend(itertools.islice(mapped, 3)), daemon=True)
     with working(app):
@@ -387,7 +394,8 @@ def test_a_task_without_a_result_reports_its_failure_and_a_late_result_is_no_tim
 
 def test_map_reads_no_further_than_its_buffer_until_a_job_counts_as_slow(app, go, monkeypatch):
     monkeypatch.setattr("rota.tasks.map.run._SLOW_AFTER", 3600)
-    wait, numbers = app.task(name="wait", keep_result=True)(lambda number: number or go.wait(60)), itertools.count()
+    wait = app.task(name="wait", keep_result=True)(lambda number: number or go.wait(60))
+    numbers = itertools.count()
     with working(app):
         with pytest.raises(WaitTimeout):
             next(wait.map(numbers, buffersize=2, timeout=0.3))

@@ -167,7 +167,8 @@ def test_a_model_keeps_its_own_conversions(app):
 
 
 def test_results_name_their_items(app):
-    add, row = app.task(name="add", keep_result=True)(lambda a, b: a + b), {"b": 1}
+    add = app.task(name="add", keep_result=True)(lambda a, b: a + b)
+    row = {"b": 1}
     assert list(add.map([1, 2], [3, 4]).with_items()) == [((1, 3), 4), ((2, 4), 6)]
     assert [(item["a"], result) for item, result in add.map(row for row["a"] in (1, 2)).with_items()] == [(1, 2), (2, 3)]
 

@@ -30,7 +30,8 @@ def handled():
 def chat(app, handled):
     @app.task(keep_result=True)
     def chat() -> list[str]:
-        job, received = current_job(), []
+        job = current_job()
+        received = []
         while received[-1:] != ["bye"]:
             try:
                 received.append(job.receive_next("turn", Turn, timeout="1h").text)
@@ -102,7 +103,8 @@ def test_a_retry_from_a_step_can_keep_the_messages_after_it(app, chat, handled):
 def test_the_message_of_a_wait_that_lost_a_race_goes_to_the_next_wait(app):
     @app.task(keep_result=True)
     async def order() -> list[str]:
-        job, got = current_job(), []
+        job = current_job()
+        got = []
         while len(got) < 4:
             calls = {"message": job.areceive_next("status"), "tick": job.asleep(f"tick {len(got)}", "1h")}
             tasks = {asyncio.create_task(call): name for name, call in calls.items()}

@@ -66,7 +66,8 @@ def test_a_message_id_is_deduplicated_per_key_and_name_for_a_limited_time(app, i
 
 def test_a_named_task_and_apost_can_post_to_a_key(app):
     read, seen = [], []
-    session, named = declare(app, read), app.named("session").using(key="ada")
+    session = declare(app, read)
+    named = app.named("session").using(key="ada")
     app.on_enqueue(lambda call: seen.append(call.task))
     jobs = [named.post("event", 1, kwargs={"user": "ada"})]
     jobs += [asyncio.run(each.apost("event", n, args=["bo"])) for n, each in ((2, session), (3, named))]
@@ -127,7 +128,8 @@ def test_an_async_step_that_is_not_awaited_gets_a_warning(app, caplog, step):
 
     @app.task
     async def order() -> None:
-        job, running = current_job(), asyncio.Event()
+        job = current_job()
+        running = asyncio.Event()
 
         async def mail() -> None:
             began.append(True)
@@ -151,7 +153,9 @@ def test_an_async_step_that_is_not_awaited_gets_a_warning(app, caplog, step):
 
 
 def test_a_step_in_a_thread_that_is_not_joined_gets_a_warning(app):
-    running, done, threads = threading.Event(), threading.Event(), []
+    running = threading.Event()
+    done = threading.Event()
+    threads = []
 
     def mail(job):
         with suppress(BaseException):
@@ -194,7 +198,8 @@ def test_the_items_after_a_checkout_go_into_a_new_cart(store_url, eager):
 
         @app.task
         def cart() -> None:
-            job, items = current_job(), []
+            job = current_job()
+            items = []
             with suppress(WaitTimeout):
                 while job.wait_any("item", "checkout", timeout=60) == "item":
                     items.append(job.receive_next("item", str))

@@ -162,7 +162,9 @@ def test_scheduled_at_is_the_same_in_every_attempt(clocked):
 
 
 def test_context_variables_are_saved_and_enqueue_hooks_run_for_each_run(clock):
-    tenant, inside, seen = ContextVar("tenant"), ContextVar("inside", default=None), []
+    tenant = ContextVar("tenant")
+    inside = ContextVar("inside", default=None)
+    seen = []
     with Rota("memory://", clock=clock, context=[tenant]) as app:
 
         @app.on_enqueue

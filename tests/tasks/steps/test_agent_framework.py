@@ -46,7 +46,8 @@ def test_parallel_tools_beside_two_approvals_each_act_once(memory, approvals):
     async def support() -> str:
         return (await agent.run("My order is late.")).output
 
-    job, expected = support.enqueue(), ["turn 1", "draft mail", "draft text", "mail", "text"]
+    job = support.enqueue()
+    expected = ["turn 1", "draft mail", "draft text", "mail", "text"]
     memory.drain()
     for what in approvals:
         assert sorted(effects) == sorted(expected)

@@ -94,7 +94,8 @@ def test_a_branch_goes_on_beside_a_wait(app, effects, together):
 def test_a_thread_goes_on_beside_a_wait_and_wins_against_a_sleep(app, effects):
     @app.task(keep_result=True)
     def order() -> bool:
-        job, pool = current_job(), ThreadPoolExecutor(2)
+        job = current_job()
+        pool = ThreadPoolExecutor(2)
         timer, work = pool.submit(job.sleep, "timer", "1d"), pool.submit(job.step, "work", effects.block, "work", 0.3)
         done, _ = wait([timer, work], return_when=FIRST_COMPLETED)
         pool.shutdown(wait=False)

@@ -85,7 +85,8 @@ def test_a_class_that_each_run_creates_anew_fails_the_job(memory):
     def order() -> str:
         declined.cache_clear()
         gc.collect()
-        job, outcome = current_job(), "paid"
+        job = current_job()
+        outcome = "paid"
         try:
             job.step("charge", charge)
         except declined():

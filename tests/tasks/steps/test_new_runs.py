@@ -30,7 +30,8 @@ def finish(task):
 @pytest.mark.all_stores
 @pytest.mark.parametrize("is_async", [False, True])
 def test_an_immediate_retry_runs_the_task_again_in_its_claim(app, is_async):
-    runs, tenant = [], ContextVar("tenant", default=None)
+    runs = []
+    tenant = ContextVar("tenant", default=None)
 
     def restock() -> list[int]:
         job = current_job()
@@ -133,7 +134,8 @@ def test_a_task_that_runs_at_most_once_has_no_retries_of_steps(memory, options, 
 
 @pytest.mark.all_stores
 def test_a_step_that_was_rolled_back_runs_again_before_the_saved_steps_after_it(app):
-    receipt, failures = app.task(name="receipt")(lambda: None), []
+    receipt = app.task(name="receipt")(lambda: None)
+    failures = []
 
     @app.task(retry="0s")
     def order() -> None:

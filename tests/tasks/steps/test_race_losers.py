@@ -41,7 +41,8 @@ def warnings(job):
 def cart(app):
     @app.task(keep_result=True)
     async def cart() -> list[str]:
-        job, items = current_job(), []
+        job = current_job()
+        items = []
         while True:
             winner, tasks = await race(job.areceive_next("item"), job.areceive("checkout"))
             if winner:
@@ -62,7 +63,9 @@ def test_the_earlier_of_a_message_and_a_signal_wins_and_the_loser_stays_unread(a
 
 
 def test_a_message_that_comes_between_the_reads_of_two_waits_is_not_overtaken(app, cart, monkeypatch):
-    job, listen_until, sent = cart.enqueue(), Waits.listen_until, []
+    job = cart.enqueue()
+    listen_until = Waits.listen_until
+    sent = []
 
     def send_after_the_first_read(self, deadline, reason):
         if not sent:
@@ -124,7 +127,8 @@ def test_a_wait_right_after_a_cancelled_one_has_its_own_deadline(app, kind, firs
         await job.asleep("replay", 60)
         return hours
 
-    job, start = ask.enqueue(), app.clock.now
+    job = ask.enqueue()
+    start = app.clock.now
     app.drain()
     app.clock.move(hours=3)
     app.drain()
@@ -191,7 +195,9 @@ def test_a_manual_retry_drops_the_deadline_of_a_wait_that_was_called_again(app):
 
 @pytest.mark.parametrize("write", ["_record", "_take"])
 def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_loses_no_message_silently(app, monkeypatch, write):
-    real, writing, cancelled = getattr(Waits, write), threading.Event(), threading.Event()
+    real = getattr(Waits, write)
+    writing = threading.Event()
+    cancelled = threading.Event()
 
     def slowly(*args):
         writing.set()
@@ -227,7 +233,9 @@ def test_a_wait_that_is_cancelled_while_it_stores_its_outcome_loses_no_message_s
 
 
 def test_a_step_that_ends_while_a_wait_takes_its_message_loses_the_race(app, monkeypatch):
-    take, taking, ended = Waits._take, threading.Event(), threading.Event()
+    take = Waits._take
+    taking = threading.Event()
+    ended = threading.Event()
 
     def slowly(*args):
         taking.set()
@@ -337,7 +345,8 @@ def test_a_background_wait_whose_message_is_used_gets_no_warning(app, monkeypatc
 
     @app.task(keep_result=True)
     async def ask() -> str:
-        job, got = current_job(), []
+        job = current_job()
+        got = []
 
         async def listen() -> None:
             got.append(await job.areceive_next("reply"))

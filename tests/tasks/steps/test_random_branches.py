@@ -208,7 +208,9 @@ class World:
         return self.act(name, kind)
 
     def begin(self, action, *, blocking):
-        job, name, prefix = current_job(), action.name, "" if blocking else "a"
+        job = current_job()
+        name = action.name
+        prefix = "" if blocking else "a"
         match action.kind:
             case "sleep":
                 return getattr(job, f"{prefix}sleep")(name, action.value)

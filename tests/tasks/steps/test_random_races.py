@@ -87,7 +87,9 @@ class World:
 
 
 async def decide(world, kind, name, width):
-    job, names, seen = current_job(), [f"{name}.{n}" for n in range(width)], []
+    job = current_job()
+    names = [f"{name}.{n}" for n in range(width)]
+    seen = []
 
     async def leg(each, limit=None, jitter=True, fails=False):
         await asyncio.sleep(world.delay() if jitter else 0)
@@ -155,7 +157,9 @@ def test_a_job_with_concurrent_steps_decides_as_it_did_or_fails(memory, monkeypa
 
     @memory.task(keep_result=True, retry=0, max_attempts=10, strict_steps=True)
     async def program() -> dict[str, object]:
-        job, world, decisions = current_job(), current["world"], {}
+        job = current_job()
+        world = current["world"]
+        decisions = {}
         for index, (kind, width) in enumerate([*current["program"], ("crash", 0)]):
             name = f"{index} {kind}"
             if kind == "sleep":

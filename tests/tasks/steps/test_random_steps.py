@@ -114,7 +114,8 @@ class Durable:
             self.between()  # also after the job has found no signal, and before it is suspended
 
     def between(self, after_effect=False):
-        job, point = current_job(), next(self.points)
+        job = current_job()
+        point = next(self.points)
         fault = self.faults.get(point)
         if point in self.sends and self.app.get(job.id).status == "running":
             self.send(job, point)

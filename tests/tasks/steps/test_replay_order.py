@@ -43,7 +43,8 @@ def is_replay():
 def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed):
     @timed.task(keep_result=True, strict_steps=True)
     async def order() -> list[str]:
-        job, won = current_job(), asyncio.Event()
+        job = current_job()
+        won = asyncio.Event()
 
         async def fast() -> str:
             await asyncio.sleep(0.1)
@@ -160,7 +161,8 @@ def test_a_hedged_call_is_replayed_with_its_hedge_and_the_loser_is_not_called_ag
 
     @timed.task(keep_result=True, strict_steps=True)
     async def ask() -> bool:
-        job, hedged = current_job(), asyncio.Event()
+        job = current_job()
+        hedged = asyncio.Event()
 
         async def second() -> None:
             calls.append("second")
@@ -201,7 +203,8 @@ def test_a_timeout_does_not_end_a_saved_step_that_waits_for_its_turn(timed):
 
 
 def test_concurrent_steps_share_one_thread(memory):
-    before, peak = threading.active_count(), []
+    before = threading.active_count()
+    peak = []
 
     @memory.task
     async def crawl() -> None:
@@ -252,7 +255,8 @@ def test_a_job_that_acted_on_an_error_in_a_future_does_not_succeed_on_another_br
 
 
 def test_one_retry_repeats_all_the_steps_of_a_pool_that_failed(timed):
-    failed, runs = set(), []
+    failed = set()
+    runs = []
 
     def fetch(n: int) -> int:
         if n % 3 == 0 and n not in failed:
@@ -314,7 +318,8 @@ def test_reordered_and_nested_steps_are_not_skipped(timed):
 def test_concurrent_steps_wait_once_for_one_that_a_deploy_removed(timed, monkeypatch):
     @timed.task(keep_result=True, strict_steps="off")
     async def crawl() -> list[str]:
-        job, seen = current_job(), []
+        job = current_job()
+        seen = []
 
         async def page(name: str) -> None:
             seen.append(await job.astep(name, str, name))
@@ -376,7 +381,9 @@ def test_a_snooze_on_a_saved_error_uses_attempts(timed):
 
 
 def test_a_gather_that_ended_early_shows_the_same_outcomes_in_every_run(app):
-    seen, begun, shown = [], threading.Event(), threading.Event()
+    seen = []
+    begun = threading.Event()
+    shown = threading.Event()
 
     @app.task(keep_result=True)
     def quote(late: bool) -> int:

@@ -212,7 +212,8 @@ def test_a_replay_that_uses_what_could_not_be_saved_fails_the_job(memory, use):
 def test_concurrent_steps_are_replayed_in_their_first_order(memory):
     @memory.task(keep_result=True)
     async def trip() -> list[str]:
-        job, booked = current_job(), []
+        job = current_job()
+        booked = []
 
         async def book(name: str, after: str | None) -> str:
             while after is not None and after not in booked:  # noqa: ASYNC110
@@ -464,7 +465,8 @@ def test_an_async_task_cleans_up_only_if_it_does_not_resume(memory, shop, stop, 
 
 
 def test_attempts_count_from_the_last_new_step(app):
-    failed, was_last = set(), []
+    failed = set()
+    was_last = []
 
     def call(n: int) -> None:
         if n not in failed or n == 5:

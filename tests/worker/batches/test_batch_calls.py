@@ -43,7 +43,8 @@ def test_failed_items_keep_their_call_when_the_other_items_are_deleted(store_url
 
         jobs = accounts(sync, 4)
         app.drain()
-        leader, others = app.get(leaders[0]), [job for job in jobs if job.id not in leaders]
+        leader = app.get(leaders[0])
+        others = [job for job in jobs if job.id not in leaders]
         assert (leader.status, lines(leader), leader.explain().call.size) == ("succeeded", [], 4)
         for gone in (leader, *others[:2]):
             gone.delete()
@@ -106,7 +107,8 @@ def test_a_long_log_is_stored_once_and_each_failed_item_keeps_its_last_lines():
         app.drain()
         sizes = {job.id: len(app.store.logs(job.id)[0].data) for job in jobs}
         assert sum(sizes.values()) < 2_300_000
-        holder, other = max(sizes, key=sizes.get), app.get(min(sizes, key=sizes.get))
+        holder = max(sizes, key=sizes.get)
+        other = app.get(min(sizes, key=sizes.get))
         assert len(lines(other)) == 40
         app.get(holder).delete()
         assert lines(other)[0].endswith("lines omitted")
@@ -116,7 +118,8 @@ def test_a_long_log_is_stored_once_and_each_failed_item_keeps_its_last_lines():
 @pytest.mark.all_stores
 def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
     with Rota(store_url, job_logs="failed") as app:
-        leaders, go = [], threading.Event()
+        leaders = []
+        go = threading.Event()
 
         @app.batch(size=19, wait=HOUR, name="sync")
         def sync(items: list[dict]) -> None:
@@ -125,7 +128,8 @@ def test_a_running_call_is_shown_with_each_item_and_counts_once(store_url):
             leaders.append(current_job().id)
             go.wait(30)
 
-        jobs, client = accounts(sync, 19), client_of(app)
+        jobs = accounts(sync, 19)
+        client = client_of(app)
         with working(app, concurrency=8):
             try:
                 eventually(lambda: leaders)

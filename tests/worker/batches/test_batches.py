@@ -255,7 +255,8 @@ def test_items_share_a_call_only_with_the_same_context_tenant_and_limit_key(cloc
 
 
 def test_items_share_a_call_only_with_the_same_metadata(memory):
-    calls, schemas = [], iter("abab")
+    calls = []
+    schemas = iter("abab")
 
     @memory.on_enqueue
     def stamp(call):
@@ -294,7 +295,8 @@ def test_an_invalid_cancelled_or_expired_item_does_not_affect_the_other_items(jo
             calls.append(items)
 
         jobs = [before.enqueue(item) for item in ("bad", 1, "worse", 2)]
-        cancelled, expired = before.enqueue(3), before.using(expires=1).enqueue(4)
+        cancelled = before.enqueue(3)
+        expired = before.using(expires=1).enqueue(4)
         cancelled.cancel()
         clock.move(seconds=7)
         new.drain()
@@ -315,7 +317,8 @@ def test_the_others_keep_their_expiry_if_the_leading_item_expires_while_it_colle
     late, seen = [], []
     monkeypatch.setattr("rota.execution.attempt.monotonic", lambda: time.monotonic() + HOUR * min(len(late), 1))
     index = app.batch(size=2, wait=0, name="index", by=late.append)(lambda items: seen.append(other.refresh().row.expires_at))
-    leader, other = index.using(expires=60).enqueue(1), index.using(expires=9 * HOUR).enqueue(2)
+    leader = index.using(expires=60).enqueue(1)
+    other = index.using(expires=9 * HOUR).enqueue(2)
     expires_at = other.refresh().row.expires_at
     late.clear()
     with working(app, concurrency=1):
@@ -341,7 +344,8 @@ def test_a_call_costs_what_its_items_cost_and_no_more_than_the_burst(clocked, cl
 @pytest.mark.all_stores(quick=True)
 @pytest.mark.slow(unless="sqlite|redis")
 def test_a_call_pays_for_its_own_items_before_it_starts(app):
-    calls, go = [], threading.Event()
+    calls = []
+    go = threading.Event()
 
     @app.batch(size=4, wait=HOUR, rate=Limit("1/d", burst=100, cost=lambda units: units))
     def embed(items: list[int]) -> None:
@@ -503,7 +507,8 @@ def test_a_worker_runs_full_batches_of_a_backlog_and_of_a_stream(app, limits):
 @pytest.mark.parametrize("limits", [{}, {"concurrency": 4}], ids=["plain", "limited"])
 @pytest.mark.slow(unless="sqlite-plain|redis-limited")
 def test_items_that_are_due_together_share_one_slot_and_one_permit(app, limits):
-    calls, go = [], threading.Event()
+    calls = []
+    go = threading.Event()
 
     @app.batch(size=20, wait=0, **limits)
     def index(numbers: list[int]) -> None:
@@ -539,7 +544,8 @@ def test_a_call_is_interrupted_only_when_all_its_items_are_cancelled(app):
 
 
 def test_a_call_that_has_timed_out_still_sees_the_jobs_of_its_items(memory, start_timeout):
-    seen, go = [], threading.Event()
+    seen = []
+    go = threading.Event()
 
     @memory.batch(size=3, wait=HOUR, timeout=0.05, max_attempts=1)
     def index(numbers: list[int]) -> None:
@@ -559,7 +565,8 @@ def test_the_dashboard_enqueues_and_edits_one_item(memory):
     def index(docs: list[Doc]) -> list[str]:
         return [f"{doc.number} for {docs[0].tenant}" for doc in docs]
 
-    client, edited = client_of(memory), index.enqueue(Doc("a", 1))
+    client = client_of(memory)
+    edited = index.enqueue(Doc("a", 1))
     edited.cancel()
     for path in ("/jobs/new?task=index", f"/jobs/arguments?id={edited.id}"):
         assert "one item of list[Doc]" in text(client.get(path))

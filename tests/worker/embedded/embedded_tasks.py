@@ -21,7 +21,9 @@ def deliver(to: str) -> None:
 @app.task(name="linger", queue="mail")
 def linger(seconds: float) -> None:
     print("a job has begun", flush=True)
-    end, pause, asked = time.monotonic() + seconds, threading.Event(), False
+    end = time.monotonic() + seconds
+    pause = threading.Event()
+    asked = False
     while time.monotonic() < end:
         if not asked and current_job().should_stop:
             asked = True

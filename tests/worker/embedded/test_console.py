@@ -20,7 +20,8 @@ log = logging.getLogger("rota")
 @contextmanager
 def program() -> Iterator[io.StringIO]:
     """The standard error stream of a program that has set up no logging, as pytest does before each test's body."""
-    root, stream = logging.getLogger(), io.StringIO()
+    root = logging.getLogger()
+    stream = io.StringIO()
     handlers, root.handlers = root.handlers, []
     try:
         with redirect_stderr(stream):

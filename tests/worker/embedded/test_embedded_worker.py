@@ -102,7 +102,8 @@ def test_a_job_that_outlasts_the_shutdown_timeout_is_released_without_using_an_a
 
 
 def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
-    began, interrupts = threading.Event(), [KeyboardInterrupt()]
+    began = threading.Event()
+    interrupts = [KeyboardInterrupt()]
 
     @app.task
     async def linger() -> None:
@@ -273,7 +274,8 @@ class FailingHandler(logging.Handler):
 @pytest.fixture
 def failing_handler(monkeypatch: pytest.MonkeyPatch) -> Iterator[FailingHandler]:
     monkeypatch.setattr(restarter, "_MIN_DELAY", 0.2)
-    log, handler = logging.getLogger("rota"), FailingHandler(times=2)
+    log = logging.getLogger("rota")
+    handler = FailingHandler(times=2)
     log.addHandler(handler)
     former = log.level
     log.setLevel(logging.INFO)

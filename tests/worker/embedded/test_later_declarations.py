@@ -55,7 +55,8 @@ def test_later_tasks_and_resources_are_known_and_a_broken_task_stops_nothing(app
 
 
 def test_running_jobs_keep_their_slots_when_a_task_is_declared(app: Rota) -> None:
-    started, ends = [], [threading.Event() for _ in range(4)]
+    started = []
+    ends = [threading.Event() for _ in range(4)]
 
     @app.task(keep_result=True)
     def block(n: int) -> bool:

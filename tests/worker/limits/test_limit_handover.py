@@ -70,7 +70,8 @@ def test_jobs_that_miss_their_start_behind_a_slow_one_run_later_at_their_first_a
 
 
 def test_a_function_that_outlives_a_stop_keeps_its_permit_until_it_returns(app: Rota) -> None:
-    entered, leave = threading.Semaphore(0), threading.Event()
+    entered = threading.Semaphore(0)
+    leave = threading.Event()
 
     @app.task(concurrency=Limit(1, name="one"))
     def stubborn() -> None:

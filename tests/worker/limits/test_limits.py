@@ -346,7 +346,8 @@ def test_the_permit_of_a_dead_workers_job_is_freed_when_its_lease_expires(app: R
 
 @pytest.mark.slow(unless="redis")
 def test_a_drain_runs_what_a_shared_rate_held_once_their_task_has_left_it(app: Rota) -> None:
-    rate, later = Limit("1/h", name="api"), Rota("memory://")
+    rate = Limit("1/h", name="api")
+    later = Rota("memory://")
     later._lazy_store._store = app.store
     later.task(lambda: None, name="stays", rate=rate), later.task(lambda: None, name="leaves")
     jobs = app.task(lambda: None, name="leaves", rate=rate).enqueue_many([()] * 3)

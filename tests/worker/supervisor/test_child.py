@@ -35,7 +35,9 @@ def test_a_start_that_hits_the_open_file_limit_leaks_no_file(allowance: int) -> 
 
 
 def test_a_start_that_cannot_create_a_thread_leaks_no_file_or_process() -> None:
-    before, running, former = files(), psutil.Process().children(), threading.stack_size()
+    before = files()
+    running = psutil.Process().children()
+    former = threading.stack_size()
     threading.stack_size((1 << 47) - 4096)  # more than the address space holds
     try:
         with pytest.raises(OSError, match="can't start new thread"):
@@ -69,7 +71,8 @@ os.kill(os.getpid(), 9)
 @pytest.mark.timeout(30)
 def test_a_childs_exit_is_noticed_although_a_grandchild_holds_its_pipes() -> None:
     posted: SimpleQueue[Received | Exited] = SimpleQueue()
-    before, threads = files(), threading.active_count()
+    before = files()
+    threads = threading.active_count()
     child = begin(posted, sys.executable, "-c", LEAVES)
     messages = [posted.get(timeout=PATIENCE) for _ in range(2)]
     assert isinstance(messages[0], Received)

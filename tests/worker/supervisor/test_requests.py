@@ -16,7 +16,8 @@ pytestmark = pytest.mark.slow
 
 
 def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(launcher) -> None:
-    app, supervisor = launcher.app, launcher.start("--processes", "1", "--name", "w")
+    app = launcher.app
+    supervisor = launcher.start("--processes", "1", "--name", "w")
     [pid] = launcher.working(1)
     app.quiet_workers("w-1", wait=True, timeout=PATIENCE)
     job = app.named("quick").enqueue()
@@ -32,7 +33,8 @@ def test_a_process_that_replaces_a_quiet_one_is_quiet_until_it_is_resumed(launch
 
 
 def test_a_stopped_worker_is_not_replaced_and_the_supervisor_exits_with_the_last(launcher) -> None:
-    app, supervisor = launcher.app, launcher.start("--processes", "2", "--name", "w")
+    app = launcher.app
+    supervisor = launcher.start("--processes", "2", "--name", "w")
     launcher.working(2)
     app.stop_workers("w-1", wait=True, timeout=PATIENCE)
     supervisor.send(signal.SIGHUP)

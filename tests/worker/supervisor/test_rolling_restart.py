@@ -76,7 +76,8 @@ def test_a_process_that_fails_to_start_aborts_the_restart_and_the_old_ones_keep_
 
 
 def test_a_failure_leaves_no_process_due_until_the_next_restart() -> None:
-    restart, slots = RollingRestart(), [Slot(number, name=None, start_at=0.0) for number in (1, 2, 3)]
+    restart = RollingRestart()
+    slots = [Slot(number, name=None, start_at=0.0) for number in (1, 2, 3)]
     restart.begin(slots)
     assert restart.next() == (slots[0], "rolling restart")
     assert restart.fail(slots[0])

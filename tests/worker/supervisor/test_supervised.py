@@ -42,7 +42,9 @@ def test_the_worker_processes_share_the_jobs_and_exit_together(launcher: Launche
 
 @pytest.mark.full
 def test_a_job_of_an_unknown_task_is_released_repeatedly_and_blocks_no_other_job(launcher: Launcher, app: Rota) -> None:
-    good, odd, more = app.named("quick").enqueue(), app.send("no.such.task"), app.named("quick").enqueue()
+    good = app.named("quick").enqueue()
+    odd = app.send("no.such.task")
+    more = app.named("quick").enqueue()
     parent = launcher.start("--processes", "2")
     assert {job.wait(PATIENCE).status for job in (good, more)} == {State.SUCCEEDED}
     eventually(lambda: odd.refresh().row.excused > 1 and odd.status is State.SCHEDULED)

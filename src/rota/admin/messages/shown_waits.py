@@ -70,7 +70,8 @@ def _shown(store: Store, redactor: Redactor, waits: Sequence[SignalWait]) -> lis
     """Like `shown_waits`, for any jobs. The secrets of a job that was just deleted are unknown."""
     if not redactor.hides:
         return list(waits)
-    by_job, shown = Waits(waits).by_job(), dict[SignalWait, SignalWait]()
+    by_job = Waits(waits).by_job()
+    shown = dict[SignalWait, SignalWait]()
     for id, secrets in secrets_by_id(store, redactor, by_job):
         shown.update(zip(by_job[id], shown_waits(store, secrets, by_job[id]), strict=True))
     return [shown.get(wait) or replace(wait, signal=str(REDACTED)) for wait in waits]

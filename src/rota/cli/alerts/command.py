@@ -45,7 +45,8 @@ def run_alerts(
         hide_library_logs()
         targets = [Target(url, number) for number, url in enumerate(options.notify_urls(), 1)]
         ping = None if (url := options.ping_url()) is None else Ping(url)
-        host, dashboard = socket.gethostname(), options.dashboard()
+        host = socket.gethostname()
+        dashboard = options.dashboard()
         if options.test_notify or options.interval is None:
             ctx.exit(0 if _send_test(targets, compose_test(host, dashboard)) else 1)
         stop = stack.enter_context(stop_on_terminate())

@@ -49,7 +49,8 @@ def send_rows(ctx: click.Context, app: Rota, name: str, constants: dict[str, Any
         else:
             run.catch_up(app, source.total, source.chunk, source.bound._task.shortest_retention)
             skipped = run.done
-        new, earlier = source.total - skipped, f"; {skipped} were enqueued before" if skipped else ""
+        new = source.total - skipped
+        earlier = f"; {skipped} were enqueued before" if skipped else ""
         if ctx.params["dry_run"]:
             summary = f"checked {plural(source.total, 'row')}: would enqueue {plural(new)} of {name}{earlier}"
         else:
@@ -109,7 +110,8 @@ def _replacements(run: Backfill) -> str:
 
 def _insert(source: Source, run: Backfill, guard: Guard, wait: bool) -> None:
     """Each chunk is built outside its transaction, which leaves SQLite's write lock to the workers meanwhile."""
-    task, rows = source.bound._task, islice(enumerate(source.rows()), run.done, None)
+    task = source.bound._task
+    rows = islice(enumerate(source.rows()), run.done, None)
     with progress(["enqueued"]) as show:
         while jobs := [replace(source.job(row), id=run.job_id(at)) for at, row in islice(rows, source.chunk)]:
             with guard():

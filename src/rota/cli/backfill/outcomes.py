@@ -118,7 +118,8 @@ class Outcomes:
                         self._counts[done[id].status] += 1
                         pause = _MIN_POLL
                         self._explain_at = math.inf
-                ids, is_unavailable = [id for id in ids if id not in done], False
+                ids = [id for id in ids if id not in done]
+                is_unavailable = False
             self._bar.update(self._counts.total(), count_unsuccessful(self._counts), None)
             if not ids:
                 return done

@@ -139,10 +139,14 @@ class Source:
 
     def _check_rows(self) -> tuple[int, list[str]]:
         """Return the number of bad rows, and the errors of the first ones."""
-        task, limits, bad, largest = self.bound._task, LimitRegistry(), 0, 1
+        task = self.bound._task
+        limits = LimitRegistry()
+        bad = 0
+        largest = 1
         if task.limits:
             limits.add(task)
-        rows, errors = self.rows(), []
+        rows = self.rows()
+        errors = []
         lists_jobs = is_listing(rows.columns)
         self.total = 0
         for row in rows:

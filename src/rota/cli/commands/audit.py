@@ -38,7 +38,8 @@ def audit(ctx: click.Context, job: str | None, limit: int, before: int | None, a
     """
     app = open_existing_app(ctx)
     found = app.audit_log(job=None if job is None else resolve_id(app, job), limit=limit + 1, before=before)
-    records, following = found[:limit], found[limit - 1].at if len(found) > limit else None
+    records = found[:limit]
+    following = found[limit - 1].at if len(found) > limit else None
     if as_json:
         write_json({"changes": [audit_record(each) for each in records], "next": following})
         return

@@ -46,7 +46,8 @@ def keys(ctx: click.Context, task: str | None, key: str | None, limit: int, as_j
         raise click.UsageError("a key belongs to a task: add --task")
     app = open_existing_app(ctx)
     found = app.lasting_keys(task, key, limit=limit + 1)
-    shown, more = _redacted(app, redactor_of(app), found[:limit]), len(found) > limit
+    shown = _redacted(app, redactor_of(app), found[:limit])
+    more = len(found) > limit
     states = {row.id: row.state.value for row in previews(app.store).get([each.job for each in shown])}
     if as_json:
         write_json({"keys": [key_record(each) | {"status": states.get(each.job)} for each in shown], "more": more})

@@ -106,7 +106,8 @@ def _check_errors() -> Iterator[None]:
 
 
 def _plan(app: Rota, as_json: bool) -> Sequence[Migration]:
-    pending, new = app.pending(), not app.store_exists()
+    pending = app.pending()
+    new = not app.store_exists()
     if as_json:
         write_json(migrations_record(pending, new))
     else:
@@ -151,7 +152,8 @@ def _describe_current(app: Rota) -> str:
 
 def _print_pending_sql(app: Rota) -> None:
     """Print the pending migrations, and after their transaction the indexes that are built concurrently."""
-    pending, exists = {migration.name: migration.concurrent_sql for migration in app.pending()}, app.store_exists()
+    pending = {migration.name: migration.concurrent_sql for migration in app.pending()}
+    exists = app.store_exists()
     if any(name.startswith("restore_") for name in pending):
         raise click.ClickException("some of the store's tables were dropped: run `rota migrate` without --sql to create them")
     steps = [(name, text) for name, text in app.schema() if not exists or (name in pending and not pending[name])]

@@ -86,7 +86,8 @@ def schedules(
     app = open_existing_app(ctx)
     limit = limit or (None if as_json else _TABLE_LIMIT)
     found = app.schedules(task, search=search, after=after, limit=limit and limit + 1)
-    page, states = found[:limit], run_states(app.store, found[:limit])
+    page = found[:limit]
+    states = run_states(app.store, found[:limit])
     following = [page[-1].task, page[-1].name] if len(found) > len(page) else None
     if as_json:
         redactor = redactor_of(app)
@@ -340,7 +341,8 @@ def _show(ctx: click.Context, app: Rota, schedule: Schedule, as_json: bool) -> N
         echo(f"paused by {pause.user} at {iso_timestamp(pause.at)}")
     if (job := schedule.job) is not None:
         secrets = secrets_of(app, job)
-        arguments, unique = secrets.arguments_json(), secrets.key(job.key)
+        arguments = secrets.arguments_json()
+        unique = secrets.key(job.key)
         echo(f"arguments {arguments}, queue {job.queue}, priority {job.priority}" + (f", key {unique}" if unique else ""))
     if schedule.inherited:
         echo(f"follows its task in {', '.join(schedule.inherited)}")

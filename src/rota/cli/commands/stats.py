@@ -81,7 +81,8 @@ def stats(ctx: click.Context, by: GroupBy | None, since: float | None, as_json: 
 
 def _print_bar(summary: Stats) -> None:
     """On a terminal, print a bar with a segment for each state."""
-    width, total = screen_width(), sum(summary.states.values())
+    width = screen_width()
+    total = sum(summary.states.values())
     if width is None or not total:
         return
     block = "█" if (sys.stdout.encoding or "").lower().startswith("utf") else "#"

@@ -42,9 +42,12 @@ def tasks(ctx: click.Context, as_json: bool) -> None:
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    jobs, pauses = _unfinished(app), app.paused_tasks()
+    jobs = _unfinished(app)
+    pauses = app.paused_tasks()
     read = read_retrying(app.store)
-    retrying, names, more = Counter(job.task for job in read), sorted({*jobs, *pauses}), "+" * isinstance(read, Partial)
+    retrying = Counter(job.task for job in read)
+    names = sorted({*jobs, *pauses})
+    more = "+" * isinstance(read, Partial)
     if as_json:
         records = [
             {"name": name, "jobs": jobs[name], "retrying": retrying[name], "paused": name in pauses}

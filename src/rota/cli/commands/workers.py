@@ -84,7 +84,8 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     if not known:
         echo("no workers are running")
         return
-    now, work = current_time(app), running_jobs(app.store, limit)
+    now = current_time(app)
+    work = running_jobs(app.store, limit)
     running = work.jobs
     rows = [
         worker_cells(worker, now) | {"jobs": jobs_cell(_job_count(worker, running))} | _usage_cells(usage.get(worker.id))
@@ -124,7 +125,8 @@ def _request_command(request: WorkerRequest, summary: str, details: str, until: 
     def command(ctx: click.Context, name: str | None, every: bool, wait: bool, timeout: float | None) -> None:
         if every == (name is not None):
             raise click.UsageError("pass either a worker's name or --all")
-        deadline, app = deadline_of(wait, timeout), open_existing_app(ctx)
+        deadline = deadline_of(wait, timeout)
+        app = open_existing_app(ctx)
         asked = ask(app, request, EVERY if name is None else name)
         if asked.changed:
             audit(app, request.value, asked.description)

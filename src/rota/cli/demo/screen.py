@@ -44,7 +44,8 @@ class TerminalDisplay:
     def show(self, frame: Frame) -> None:
         self._add_events(frame)
         wide = self._console.width >= 84
-        states, workers = self._states(frame), self._workers(frame)
+        states = self._states(frame)
+        workers = self._workers(frame)
         middle: RenderableType
         if wide:
             middle = Table.grid(expand=True, padding=(0, 1, 0, 0))

@@ -47,7 +47,8 @@ def _enqueued(expectations: Expectations, rows: Sequence[JobRow]) -> Check:
 
 
 def _deduplicated(expectations: Expectations) -> Check:
-    jobs, duplicates = len(expectations.expected), expectations.deduplicated
+    jobs = len(expectations.expected)
+    duplicates = expectations.deduplicated
     description = f"{expectations.calls} calls to enqueue = {jobs} jobs + {duplicates} duplicates skipped by unique key"
     return Check(description, expectations.calls == jobs + duplicates and duplicates > 0)
 

@@ -42,7 +42,9 @@ def find_app(spec: str, folder: Path) -> Rota:
 def second_import_warning(spec: str, app: Rota) -> str | None:
     """Report that `src.shop.jobs` is also imported as `shop.jobs`, if tasks went to the app of that second module."""
     name, attribute = _split(spec.strip())
-    file, tasks, other = getattr(sys.modules.get(name), "__file__", None), app.tasks, name
+    file = getattr(sys.modules.get(name), "__file__", None)
+    tasks = app.tasks
+    other = name
     while file and (other := other.partition(".")[2]):
         module = sys.modules.get(other)
         twin = getattr(module, attribute or "app", None) if getattr(module, "__file__", None) == file else None

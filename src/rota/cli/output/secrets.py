@@ -40,7 +40,8 @@ def shown_steps(app: Rota, job: JobRow) -> ShownSteps:
 
 
 def secrets_of_all(app: Rota, jobs: Iterable[JobRow]) -> Iterator[JobSecrets]:
-    redactor, causes = redactor_of(app), Causes()
+    redactor = redactor_of(app)
+    causes = Causes()
     return (JobSecrets(redactor, job, app.store, causes) for job in jobs)
 
 

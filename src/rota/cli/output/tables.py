@@ -90,7 +90,8 @@ def table_lines(columns: Sequence[Column], rows: Sequence[Row], width: int | Non
 
 def wrap_text(text: str, first: str = "") -> list[str]:
     """Wrap text to the terminal's width, or keep it on one line in a file or pipe. `first` prefixes the first line."""
-    shown, width = visible(text), screen_width()
+    shown = visible(text)
+    width = screen_width()
     if width is None:
         return [first + shown]
     lines = wrap(shown, width, initial_indent=first, subsequent_indent="  ", break_long_words=False, break_on_hyphens=False)
@@ -156,7 +157,8 @@ def _cut(text: str, width: int, tail: int) -> str:
         end -= 1
     while end < len(text) and not _width(text[end]):  # a combining character belongs to the removed text
         end += 1
-    head_width, begin = width - 1 - _width(text[end:]), 0
+    head_width = width - 1 - _width(text[end:])
+    begin = 0
     while _width(text[: begin + 1]) <= head_width:
         begin += 1
     return text[:begin] + ellipsis() + text[end:]

@@ -249,7 +249,8 @@ class CellType:
 
     def _read_unannotated(self, text: str) -> Any:
         """A default only suggests the type, so a cell that does not fit it is passed as text."""
-        name, kind = self._unannotated, "a boolean" if self._kind is bool else "a number"
+        name = self._unannotated
+        kind = "a boolean" if self._kind is bool else "a number"
         for read in self._readers:
             with suppress(ValueError):
                 value = read(text.strip())
@@ -302,7 +303,8 @@ def _reader(member: Any, spelling: Spelling, numbers: Numbers) -> Read:
         return _choice(((str(each.value), each) for each in kind), kind.__members__.items(), _json(member))
     aware = None
     if kind.__module__ == "pydantic.types":
-        aware, kind = _AWARE.get(kind.__name__), _standard(kind)
+        aware = _AWARE.get(kind.__name__)
+        kind = _standard(kind)
     elif get_origin(member) is Annotated:
         aware = next((each.tz for each in member.__metadata__ if isinstance(each, msgspec.Meta)), None)
     times = Times(spelling.date_format, spelling.zone, aware)
@@ -410,7 +412,8 @@ def _json(kind: Any) -> Read:
 
 def _registered(kind: Any) -> Read:
     """Read a type whose stored form only its own functions know: `42` may be text or a number."""
-    load, as_either = _loader(kind), _json(kind)
+    load = _loader(kind)
+    as_either = _json(kind)
 
     def read(text: str) -> Any:
         value = as_either(text)

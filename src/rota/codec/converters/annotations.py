@@ -155,7 +155,8 @@ def name_of(kind: Any) -> str:
     if type(kind).__name__ == "TypeAliasType":
         return str(kind.__name__)
     kind = unwrap(kind)
-    origin, arguments = get_origin(kind), get_args(kind)
+    origin = get_origin(kind)
+    arguments = get_args(kind)
     if is_union(kind):
         return " | ".join(sorted(map(name_of, arguments)))
     if origin is Literal:

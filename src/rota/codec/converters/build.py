@@ -97,7 +97,8 @@ class _Builder:
             raise ArgumentsError(f"{self._where} is annotated {kind!r}, which is not JSON serializable: {error}") from error
 
     def _compose(self, kind: Any) -> Converter:
-        cls, arguments = get_origin(kind) or kind, get_args(kind)
+        cls = get_origin(kind) or kind
+        arguments = get_args(kind)
         if is_union(kind):
             return self._union(members_of(kind))
         if cls in REGISTERED:

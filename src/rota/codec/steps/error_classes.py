@@ -36,7 +36,8 @@ class Watched(NamedTuple):
 
 def path_of(kind: type) -> tuple[str, str]:
     """Return the module and name of a class. One that a factory made is named by the module's variable for it, if any."""
-    module, name = str(kind.__module__), kind.__qualname__
+    module = str(kind.__module__)
+    name = kind.__qualname__
     if at_path(module, name) is not kind:
         variables = list(getattr(sys.modules.get(module), "__dict__", {}).items())
         name = next((variable for variable, value in variables if value is kind), name)

@@ -275,7 +275,8 @@ class _Saver:
         try:
             text = msgspec.json.encode(value)
         except UnicodeEncodeError:
-            tag, value = "surrogates", value.encode(errors="surrogatepass").hex()
+            tag = "surrogates"
+            value = value.encode(errors="surrogatepass").hex()
             text = msgspec.json.encode(value)
         max_bytes = min(_MAX_VALUE_BYTES, max(self._bytes, _SHORT_MESSAGE))
         if len(text) > max_bytes or msgspec.json.decode(text, type=_SCALARS.get(tag, Any)) != value:

@@ -36,7 +36,8 @@ class Part(Struct, frozen=True):
     def halt(self, problem: str, remedy: str = "", *, by_deploy: bool = False) -> NoReturn:
         """Fail the job. With `by_deploy`, other code may replay the error, so the reason suggests that first."""
         step = f"the step {self.step!r}" if self.step else "a step"
-        problem, advice = f"the error of {step} {problem}", remedy + retry_from(self.step)
+        problem = f"the error of {step} {problem}"
+        advice = remedy + retry_from(self.step)
         reason = mismatch(problem, advice) if by_deploy else f"{problem}: {advice}"
         raise Halt(reason, Abandon(reason))
 

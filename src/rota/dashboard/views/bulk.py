@@ -65,7 +65,8 @@ def confirm(page: Page) -> Response:
 
 def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None = None) -> Response:
     """Render the confirmation form. With a `problem`, it keeps what the user entered."""
-    action, filters = _action(values), forms.filters_of(values)
+    action = _action(values)
+    filters = forms.filters_of(values)
     shown: dict[str, Any] = {"action": action, "filters": filters, "labels": forms.FILTERS, "back": _back(values)}
     shown |= {"values": values, "problem": problem, "status": 200 if problem is None else 400}
     if values.get("scope") != "all":
@@ -98,7 +99,8 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         errors, examined_all = _errors(page, search, jobs)
     else:
         jobs = [job for job in jobs if job.id not in effects.refused]
-        errors, examined_all = groups_among(page.store, jobs, page.site.redactor), True
+        errors = groups_among(page.store, jobs, page.site.redactor)
+        examined_all = True
     shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
     return page.render(
         "confirm.html",
@@ -132,7 +134,8 @@ def _count_earlier(page: Page, search: Search, count: MatchCount) -> tuple[int, 
 def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[FailureGroup], bool]:
     """Return the errors of more jobs than the sample has, and whether no other matching job can have one."""
     wanted = {*search.filter.states}
-    waiting, failed = wanted.intersection(WAITING), State.FAILED in wanted
+    waiting = wanted.intersection(WAITING)
+    failed = State.FAILED in wanted
     if not (waiting or failed):
         return [], True
     rest = replace(search, states=(), queue=None, task=None, failing=False, error_type=None, error_group=None)
@@ -154,9 +157,13 @@ def _awaiting(page: Page, jobs: list[JobRow]) -> set[str]:
 
 def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
     """Run the next steps of a count, and return it with the results of the earlier requests and a sample."""
-    store, now, redactor = previews(page.store), page.app.now(), page.site.redactor
-    jobs, scanned = forms.integer(values, "counted") or 0, forms.integer(values, "scanned") or 0
-    before, ids = forms.cursor(values), forms.found_ids(values, PAGE_SIZE)
+    store = previews(page.store)
+    now = page.app.now()
+    redactor = page.site.redactor
+    jobs = forms.integer(values, "counted") or 0
+    scanned = forms.integer(values, "scanned") or 0
+    before = forms.cursor(values)
+    ids = forms.found_ids(values, PAGE_SIZE)
     sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
     times = [forms.integer(values, "oldest")]
     deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
@@ -184,7 +191,8 @@ def current_jobs(page: Page) -> list[Subject]:
 
 def refuse(page: Page) -> Response:
     """Show a refused change of selected jobs, with a link to the change of those that are still as they were shown."""
-    values, changed = page.request.form, {each.job.id for each in page.changed if each.job}
+    values = page.request.form
+    changed = {each.job.id for each in page.changed if each.job}
     rest = [id for id in forms.ids(values) if id not in changed]
     others = page.url("jobs/change", action=values["action"], id=rest, **forms.filters_of(values)) if rest else None
     return page.render("refused.html", live=False, back=page.root + _back(values), others=others)
@@ -237,9 +245,11 @@ def _retry_with_followers(page: Page) -> Response:
     ids = forms.ids(page.request.form)
     with page.changing(Change(Transition.RETRY, followers=True)) as bulk:
         bulk.apply_to_ids(ids, (State.FAILED, State.CANCELLED))
-        message, succeeded = _summary(Transition.RETRY, bulk, len(ids)), bulk.changed == len(ids)
+        message = _summary(Transition.RETRY, bulk, len(ids))
+        succeeded = bulk.changed == len(ids)
         if bulk.followers and not bulk.changed:  # a later debounced call has taken their parent's place
-            message, succeeded = f"Retried {plural(bulk.followers, 'follower')}.{_notes(bulk)}", True
+            message = f"Retried {plural(bulk.followers, 'follower')}.{_notes(bulk)}"
+            succeeded = True
         message += _advice(bulk.stranded())
     return page.redirect(_back(page.request.form), message, succeeded=succeeded)
 
@@ -249,8 +259,11 @@ def _change_matching(page: Page, wanted: Change) -> Response:
     values, action = page.request.form, wanted.transition
     if "stop" in values:
         return _stopped(page, action)
-    filters, began, before = forms.filters_of(values), _began(values), forms.cursor(values)
-    search, deadline = _selection(filters, action), monotonic() + STEP_SECONDS
+    filters = forms.filters_of(values)
+    began = _began(values)
+    before = forms.cursor(values)
+    search = _selection(filters, action)
+    deadline = monotonic() + STEP_SECONDS
     find = partial(search_jobs, previews(page.store), search, now=page.app.now(), redactor=page.site.redactor)
     total = forms.integer(values, "total")
     is_changing = before is not None and "recounted" not in values
@@ -386,7 +399,8 @@ def _advice(stranded: Stranded) -> str:
 
 def _summary(action: Transition, bulk: BulkChange, wanted: int, was_interrupted: bool = False) -> str:
     """Report how many of the wanted jobs were changed, and why the others were not."""
-    verb, followers = PAST_TENSE[action].capitalize(), _and_followers(bulk.followers)
+    verb = PAST_TENSE[action].capitalize()
+    followers = _and_followers(bulk.followers)
     if bulk.changed == wanted:
         return f"{verb} {plural(wanted)}{followers}.{_notes(bulk)}"
     amount = f"{bulk.changed:,} of {plural(wanted)}{followers}"

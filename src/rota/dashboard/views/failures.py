@@ -33,7 +33,8 @@ _verdicts: WeakKeyDictionary[Rota, dict[Search, tuple[str, int] | None]] = WeakK
 
 def index(page: Page) -> Response:
     values = page.request.args
-    queue, task = values.get("queue") or None, values.get("task") or None
+    queue = values.get("queue") or None
+    task = values.get("task") or None
     opened = Search((), queue, task, error_type=values.get("error_type"), error_group=values.get("error_group") or None)
     failures = page.failures(opened)
     groups, order = forms.sorted_rows(values, failures.groups, _ORDERS, "jobs")

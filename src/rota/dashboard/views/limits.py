@@ -40,7 +40,9 @@ def index(page: Page, problem: str | None = None) -> Response:
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
     declared = {} if page.app._core.limit_registry is None else page.app._core.limit_registry.declared()
     values = page.request.args
-    name, key, jobs = values.get("name"), "", None
+    name = values.get("name")
+    key = ""
+    jobs = None
     if name:
         partitions = [each for each in statuses if each.name == name]
         key, is_hidden = _chosen_key(page, name, partitions)
@@ -125,7 +127,8 @@ def current_size(page: Page) -> list[Subject]:
 
 def override(page: Page) -> Response:
     form = page.request.form
-    name, size = form["name"], None if "clear" in form else form["size"].strip()
+    name = form["name"]
+    size = None if "clear" in form else form["size"].strip()
     key = form.get("key", "").strip()
     try:
         burst = None if not size else _burst(form.get("burst", "").strip())
@@ -148,7 +151,8 @@ def _burst(text: str) -> int | None:
 
 
 def _override_key(page: Page, name: str, size: str | None, key: str, burst: int | None) -> Response:
-    registry, now = page.app._core.limit_registry, page.app.now()
+    registry = page.app._core.limit_registry
+    now = page.app.now()
     done, warning = change_key_size(page.store, registry, page.site.redactor, name, size, key, now, burst)
     if done is not None:
         page.audit("override", done)
@@ -167,7 +171,8 @@ def current_pause(page: Page) -> list[Subject]:
 
 
 def pause(page: Page) -> Response:
-    name, seconds = page.request.form["name"], forms.integer(page.request.form, "seconds")
+    name = page.request.form["name"]
+    seconds = forms.integer(page.request.form, "seconds")
     target = _target(page, name)
     warning = pauses.pause(page.store, page.app._core.limit_registry, name, target.key, seconds, page.operator, page.app.now())
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"

@@ -23,13 +23,15 @@ def form(page: Page) -> Response:
 
 def post(page: Page) -> Response:
     values = page.request.form
-    job, name = page.job(values["id"]), values["name"]
+    job = page.job(values["id"])
+    name = values["name"]
     shown = page.shown_steps(job)
     true_name = shown.true_name(name)
     name = shown.name(true_name)
     try:
         value = read_value(values)
-        raw, message_id = raw_json(value), values.get("message_id")
+        raw = raw_json(value)
+        message_id = values.get("message_id")
         check_value(page.site.redactor, true_name, value)
         check = check_message(page.store, job.id, true_name, value, message_id).without(shown.secrets)
         if check.mismatch and "force" not in values:
@@ -52,7 +54,8 @@ def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool
     saved = page.steps(job)
     pending = [step for step in saved["steps"] if step.pending and step.kind != "signal"]
     awaited = list(dict.fromkeys(name for step in pending for name in step.names or [step.awaited]))
-    name, expected = page.request.values.get("name", awaited[0] if len(awaited) == 1 else ""), None
+    name = page.request.values.get("name", awaited[0] if len(awaited) == 1 else "")
+    expected = None
     with suppress(ConfigError):  # the name is missing or invalid
         expected = check_message(page.store, job.id, shown.true_name(name)).expected
     return page.render(

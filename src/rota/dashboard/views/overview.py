@@ -33,7 +33,9 @@ _MAX_ALIKE = 5
 
 def show(page: Page) -> Response:
     values, app = page.request.args, page.app
-    period, queue, task = period_of(values), values.get("queue") or None, values.get("task") or None
+    period = period_of(values)
+    queue = values.get("queue") or None
+    task = values.get("task") or None
     problems = problems_of(page)
     pairs = {
         (count.queue, count.task) for count in page.all_counts if queue in (None, count.queue) and task in (None, count.task)

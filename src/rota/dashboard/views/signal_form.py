@@ -21,7 +21,8 @@ def form(page: Page) -> Response:
 
 def send(page: Page) -> Response:
     values = page.request.form
-    job, name = page.job(values["id"]), values["name"]
+    job = page.job(values["id"])
+    name = values["name"]
     shown = page.shown_steps(job)
     true_name = shown.true_name(name)
     name = shown.name(true_name)

@@ -118,12 +118,15 @@ def _row(page: Page) -> StoreRow:
 
 def _matches(page: BasePage, sites: Mapping[str, Site], text: str) -> dict[str, Matches]:
     """Search each available store for a limited time, and note on the page those that could not be asked."""
-    search, deadline = Search(query=text), monotonic() + STORE_TIMEOUT / 2
+    search = Search(query=text)
+    deadline = monotonic() + STORE_TIMEOUT / 2
 
     def read(name: str) -> Matches:
-        site, found = sites[name], SearchPage([], 0, None)
+        site = sites[name]
+        found = SearchPage([], 0, None)
         while True:
-            store, limit = previews(site.app.store), _MATCHES - len(found.jobs)
+            store = previews(site.app.store)
+            limit = _MATCHES - len(found.jobs)
             step = search_jobs(store, search, limit=limit, before=found.before, now=site.app.now(), redactor=site.redactor)
             found = SearchPage(found.jobs + step.jobs, found.scanned + step.scanned, step.before, step.truncated)
             if not found.truncated or monotonic() >= deadline:

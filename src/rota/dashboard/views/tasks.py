@@ -86,7 +86,8 @@ def current_pause(page: Page) -> list[Subject]:
 
 
 def pause(page: Page) -> Response:
-    task, seconds = page.request.form["task"], forms.integer(page.request.form, "seconds")
+    task = page.request.form["task"]
+    seconds = forms.integer(page.request.form, "seconds")
     pause_task(page.store, task, seconds, page.operator, page.app.now())
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused task {task!r}{length}")

@@ -377,7 +377,9 @@ class _JobLoop:
                 close_unused()
 
     def _perform(self, request: messages.RunJob, setting: messages.Setting) -> None:
-        job, send, stack = request.job, self._send, ExitStack()
+        job = request.job
+        send = self._send
+        stack = ExitStack()
         try:
             task, context = self._load(job, setting, stack)
         except BaseException as error:  # noqa: BLE001  # a module may raise anything, or exit

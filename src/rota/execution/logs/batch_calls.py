@@ -61,7 +61,8 @@ class CallLog:
     def at_end(self, first: Item, outcome: Outcome, kept: frozenset[State]) -> Rows:
         """Return the rows that change. An item that did not succeed gets a copy, because its leader may be pruned first."""
         ended = [each for each in [(first, outcome), *(self.outcomes or ())] if is_retained(each[1], kept)]
-        log, progress = first.log, first.progress or self.progress
+        log = first.log
+        progress = first.progress or self.progress
         if not ended:
             return []
         leads = ended[0][0] is first
@@ -73,7 +74,8 @@ class CallLog:
                 if isinstance(own, Succeeded) and own.result:
                     first.secrets.add(Seen(own.result, task=first.job.task))
             entries = first.secrets.entries(log.entries())
-        whole, rows = replace(self._record, items=self._ids, progress=progress and first.secrets.progress(progress)), []
+        whole = replace(self._record, items=self._ids, progress=progress and first.secrets.progress(progress))
+        rows = []
         holder = next((item for item, own in copies if isinstance(own, Failed)), copies[0][0] if copies else first)
         if leads and holder is not first:
             rows.append(_row(first, _data(whole, entries if log is not None and keeps_log(log.mode, outcome) else [])))

@@ -211,7 +211,8 @@ def _emit(self: object, record: dict[str, Any], *args: object, **kwargs: object)
 
 def _copy_writes(name: str, stream: Any, undo: ExitStack) -> None:
     """Replace the stream's `write` and not the stream, which a library may have taken at import."""
-    original, is_own = stream.write, "write" in vars(stream)
+    original = stream.write
+    is_own = "write" in vars(stream)
 
     def write(text: str) -> Any:
         if (log := _current_log()) is None or not isinstance(text, str):

@@ -36,7 +36,8 @@ def text_of(record: logging.LogRecord, names: Collection[str]) -> str:
         fields = {name: value for name, value in vars(record).items() if name in names}
         if isinstance(record.msg, dict) and {"_logger", "_name"} <= fields.keys():  # from structlog's `wrap_for_formatter`
             fields = {name: value for name, value in record.msg.items() if name not in _SHOWN_ANYWAY}
-            message, stack = str(fields.pop("event", "")), fields.pop("stack", None)
+            message = str(fields.pop("event", ""))
+            stack = fields.pop("stack", None)
             trace = _traceback(fields.pop("exc_info", None) or record.exc_info)
             if isinstance(fields.get("exception"), str):  # from `format_exc_info`
                 trace = fields.pop("exception")

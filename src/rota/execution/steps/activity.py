@@ -213,7 +213,8 @@ class _Walk:
 
     def raise_in_joiners(self, error: BaseException) -> set[object]:
         """Raise `error` in each branch that waits, even indirectly, for one in `_waiting`. Return both kinds of branch."""
-        left, reached = list(self._waiting), set(self._waiting)
+        left = list(self._waiting)
+        reached = set(self._waiting)
         while left:
             joiners = [each for each in self._joiners.pop(left.pop(), ()) if each not in reached]
             reached.update(joiners)

@@ -234,7 +234,8 @@ class Order:
         none of the job's callbacks is ready. A thread gets a fixed pause instead. The pause is shorter once the thread has
         ended or has called its next step.
         """
-        recipient, loop = self._recipient, running_loop()
+        recipient = self._recipient
+        loop = running_loop()
         if loop is not None:
             waiter.yields += 1
             # `has_ready_callback` may be unable to tell, which counts as ready. A pause of 0.0 only yields to the loop.

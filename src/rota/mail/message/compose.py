@@ -97,7 +97,8 @@ def _add_part(message: EmailMessage, name: str, content: object, kind: str) -> N
     if not maintype or not subtype:
         raise ValueError("pass a MIME type such as application/pdf, or leave it out")
     if isinstance(content, str) and (_is_textual(maintype, subtype) or Path(name).suffix[1:].lower() in _TEXT_FILES):
-        data, is_utf8 = content.encode(), True
+        data = content.encode()
+        is_utf8 = True
     elif isinstance(content, bytes | bytearray | memoryview):
         data = bytes(content)
         is_utf8 = not _names_charset(kind) and _is_utf8(data)

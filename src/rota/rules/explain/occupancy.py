@@ -36,7 +36,8 @@ class Occupancy(Struct, frozen=True):
     @property
     def full(self) -> bool:
         """Whether none of the workers has a free slot for the queue."""
-        taken, capped = Counter(job.worker for job in self.running), self.capped
+        taken = Counter(job.worker for job in self.running)
+        capped = self.capped
         return all(taken[worker.id] >= worker.concurrency or worker in capped for worker in self.workers)
 
     @property

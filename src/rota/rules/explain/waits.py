@@ -190,7 +190,8 @@ def levels(edges: Mapping[str, Collection[str]]) -> list[list[str]]:
     for targets in edges.values():
         for target in targets:
             incoming[target] += 1
-    left, result = set(edges), []
+    left = set(edges)
+    result = []
     level = [id for id in edges if not incoming[id]]
     while left:
         level = level or [min(left)]

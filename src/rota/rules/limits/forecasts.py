@@ -16,7 +16,8 @@ def time_to_admit(limit: LimitStatus, jobs: int, run_time: Micros | None, now: M
     """
     if limit.size is None or limit.pause is not None:
         return None
-    size, closed = read_size(limit.size), (limit.closed_until or now) - now
+    size = read_size(limit.size)
+    closed = (limit.closed_until or now) - now
     if isinstance(size, Rate):
         if limit.left is not None:
             after_cooldown = closed + size.span(max(0, jobs - (limit.burst or jobs)))  # a cooldown saves up only the burst

@@ -99,7 +99,8 @@ def _matches(expression: str, zone: str, after: Micros) -> Iterator[Micros]:
     if len(rest) != 5 or rest[0].startswith("*") or rest[1].startswith("*"):
         return _library_matches(expression, zone, after)
     # When the clocks change, cronsim runs a fixed time of day exactly once only if the expression has five fields.
-    minutes, seconds = _library_matches(" ".join(rest), zone, after - _MINUTE), _seconds(first)
+    minutes = _library_matches(" ".join(rest), zone, after - _MINUTE)
+    seconds = _seconds(first)
     return (minute + second for minute in minutes for second in seconds if minute + second > after)
 
 

@@ -90,7 +90,8 @@ class Every:
         if self.zone == "UTC":
             return self._bounds.cut(count_from(start + max(0, passed + 1) * self.interval, self.interval))
         # Adding days to an aware datetime keeps its hour. Offsets differ by up to a day, so the search begins a run earlier.
-        first, step = self._local(start), timedelta(microseconds=self.interval)
+        first = self._local(start)
+        step = timedelta(microseconds=self.interval)
         runs = (
             to_timestamp(first + number * step, "run time") if number else start for number in count_from(max(0, passed - 1))
         )

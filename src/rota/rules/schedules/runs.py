@@ -82,7 +82,8 @@ def next_step(row: ScheduleRow, catch_up: Micros, now: Micros) -> Advance | None
     if row.next_at > now:
         return None
     run_at = _latest_run(row, now) if overdue(row, now) else row.next_at
-    advanced, missed = _advanced_to(row, catch_up, run_at), row.missed + _runs_before(row, run_at)
+    advanced = _advanced_to(row, catch_up, run_at)
+    missed = row.missed + _runs_before(row, run_at)
     if now - run_at > max(catch_up, GRACE):
         return Advance(replace(advanced, missed=missed + 1))
     return Advance(replace(advanced, missed=missed, last_at=run_at), run_at)

@@ -146,7 +146,8 @@ def match_calls(saved: Mapping[str, int], calls: Sequence[Sequence[str]], now: M
     keys = call_keys(calls)
     if keys.keys() <= saved.keys():
         return Match([saved[key] for key in keys])
-    old, new = [_split(key) for key in sorted(saved, key=saved.__getitem__)], [_split(key) for key in keys]
+    old = [_split(key) for key in sorted(saved, key=saved.__getitem__)]
+    new = [_split(key) for key in keys]
     if len(old) != len(new) or len(widths := set(map(len, old + new))) != 1:
         return None
     columns = range(widths.pop())

@@ -207,7 +207,8 @@ class _Reader:
             replay_state.overtaken = {each for each in self._events if split_name(each)[1] == _BEGAN}
 
     def end(self, index: int, name: str, mark: Mark, *, forgotten_at: int | None) -> None:
-        event, before = ended(split_name(name)[0], mark.call_index), self._events.get(mark.before or "")
+        event = ended(split_name(name)[0], mark.call_index)
+        before = self._events.get(mark.before or "")
         if forgotten_at is not None:
             self._replay_state.errors.pop(event, None)
             self._replay_state.retried_at[event] = (forgotten_at,)

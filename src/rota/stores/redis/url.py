@@ -84,7 +84,9 @@ def read_url(url: str) -> Address:
     found = _URL_PATTERN.fullmatch(url.strip())
     if found is None:
         _raise_malformed()
-    scheme, where, path = found["scheme"].lower(), found["where"], found["path"] or ""
+    scheme = found["scheme"].lower()
+    where = found["where"]
+    path = found["path"] or ""
     if _has_misplaced_password(found):
         _raise_malformed()
     query = _query(found["query"] or "")

@@ -108,7 +108,8 @@ class Decorated:
             layer = inner
         # An explicit `__signature__` is trusted. The `self` of a bound method is not in its function's.
         stated = any(inspect.ismethod(each) or hasattr(each, "__signature__") for each, _ in wrappers)
-        signature, count = read_signature(self._function if stated else layer), 0
+        signature = read_signature(self._function if stated else layer)
+        count = 0
         for _, wrapper in reversed(wrappers):
             if wrapper is not None:
                 signature = signature if stated else wrapper.signature(signature)

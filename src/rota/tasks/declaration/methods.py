@@ -16,7 +16,8 @@ def is_unbound_method(function: Callable[..., Any]) -> bool:
     inner = inspect.unwrap(function)
     if inspect.ismethod(function) or not inspect.isfunction(inner):
         return False
-    owner, code = inner.__qualname__.rpartition(".")[0], inner.__code__
+    owner = inner.__qualname__.rpartition(".")[0]
+    code = inner.__code__
     return bool(owner and not owner.endswith("<locals>") and code.co_argcount and code.co_varnames[0] in ("self", "cls"))
 
 

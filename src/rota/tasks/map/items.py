@@ -61,7 +61,8 @@ def _rows_of(table: Any) -> Iterable[Any]:
     """Return the rows of a pandas or Polars DataFrame, which itself iterates over its columns, or else the iterable."""
     index: dict[Any, Iterable[Any]] = {}
     if hasattr(type(table), "itertuples"):
-        rows, index = table.itertuples(index=False, name=None), _named_index(table)
+        rows = table.itertuples(index=False, name=None)
+        index = _named_index(table)
     elif hasattr(type(table), "iter_rows") and hasattr(type(table), "to_dict"):
         rows = table.iter_rows()
     elif hasattr(type(table), "columns") and hasattr(table, "to_dict"):

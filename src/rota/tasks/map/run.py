@@ -122,7 +122,8 @@ class Delay:
         """`is_first` is whether no job has finished or is running."""
         if position != self._position:
             self._position, self._since = position, monotonic()
-        waited, is_retry = monotonic() - self._since, row.state in WAITING and row.attempt > 0
+        waited = monotonic() - self._since
+        is_retry = row.state in WAITING and row.attempt > 0
         state = f"awaits attempt {row.attempt + 1} of {row.max_attempts}" if is_retry else f"is {row.state}"
         self.note = f"item {position + 1} {state}" if is_retry or waited >= _SLOW_AFTER else ""
         if (is_retry or is_first) and waited >= _EXPLAIN_AFTER and self._explained != (position, is_retry):
@@ -260,7 +261,8 @@ class Map:
             self._pace.outage(self.task.name, error)
 
     def _poll(self) -> None:
-        began, window = monotonic(), self._window
+        began = monotonic()
+        window = self._window
         unfinished = window.unfinished
         try:
             self._collect()

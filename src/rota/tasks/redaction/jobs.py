@@ -106,7 +106,8 @@ class JobSecrets:
 
     def named_arguments(self) -> Any:
         """Like `arguments`, but with each unnamed argument under its label from `parameters`."""
-        arguments, labels = self.arguments(), self.parameters()
+        arguments = self.arguments()
+        labels = self.parameters()
         if not labels or not arguments.keys().isdisjoint(labels):
             return arguments
         return dict(zip(labels, arguments["*"], strict=True)) | {name: each for name, each in arguments.items() if name != "*"}
@@ -196,7 +197,8 @@ class JobSecrets:
     def _of_first_cause(self, store: Store, job: JobRow) -> list[Secret]:
         """Return the secrets of the job that began the cascade in which this one was cancelled, if that is still stored."""
         found: list[Secret] = []
-        passed, id = set(), cancelled_by(job)
+        passed = set()
+        id = cancelled_by(job)
         while id is not None and id not in self._causes and id not in passed and (rows := previews(store).get([id])):
             passed.add(id)
             if (id := cancelled_by(rows[0])) is None:

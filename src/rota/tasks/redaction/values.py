@@ -256,7 +256,8 @@ class Redactor:
                 keys = [key for key in padded if key is not None]
                 is_secret = any(self.is_secret(key, item) for key in keys)
                 shown.append(REDACTED if is_secret else self._redact(item, hints.inner(*keys), depth + 1))
-        inner, rest = hints.inner(), value[len(shown) :]
+        inner = hints.inner()
+        rest = value[len(shown) :]
         return shown + [self._redact(item, inner, depth + 1) if isinstance(item, _CONTAINERS) else item for item in rest]
 
     def _names_secret(self, name: object, value: object) -> bool:
@@ -345,7 +346,8 @@ def _has_word(key: str, word: str) -> bool:
     """Return whether a word of the key ends with this one, which is given as `_letters`. `PGPASSWORD` marks no start."""
     if word not in _letters(key):
         return False
-    forms, seen = tuple(word + each for each in _ENDINGS), ""
+    forms = tuple(word + each for each in _ENDINGS)
+    seen = ""
     for at, letter in enumerate(key):
         seen = seen[-len(word) - 10 :] + _letters(letter)
         if seen.endswith(forms) and _ends_word(letter, key[at + 1 : at + 3]):
@@ -382,7 +384,8 @@ def _parameters_of(function: Any) -> list[inspect.Parameter]:
 def _field_names(hints: tuple[Any, ...]) -> set[str]:
     """Return the names of the fields of these types, and of the types inside them."""
     names: set[str] = set()
-    pending, seen = list(hints), []
+    pending = list(hints)
+    seen = []
     while pending:
         if (hint := pending.pop()) in seen:
             continue

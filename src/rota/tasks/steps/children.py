@@ -86,10 +86,8 @@ class Children:
         """
         if self.signature is None:
             return None
-        decode, stored = (
-            self.signature.by_name,
-            {row.id: row.args for row in self.client.stored_rows([each.parent or "" for each in links])},
-        )
+        decode = self.signature.by_name
+        stored = {row.id: row.args for row in self.client.stored_rows([each.parent or "" for each in links])}
         with suppress(Exception):  # a job was pruned, a call has none, or a value's own code raised
             left = {at: decode(stored[link.parent or ""]) for at, link in enumerate(links)}
             positions = []
@@ -132,7 +130,8 @@ def children_of(task: object, client: Enqueuer, priority: int) -> Children:
             declared.signature,
         )
     elif isinstance(task, NamedTask):
-        options, connection = task._options(), task._connection
+        options = task._options()
+        connection = task._connection
         children = Children(
             task._client,
             task.name,

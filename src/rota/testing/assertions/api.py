@@ -92,7 +92,8 @@ def assert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[Any]:
     """
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs).of_caller()
-    app, connection = expected.app, connection_of(expected.app, expected)
+    app = expected.app
+    connection = connection_of(expected.app, expected)
     found = rows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else rows_of(app, connection), pending_jobs(app, connection))
 
@@ -101,7 +102,8 @@ async def aassert_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> Job[An
     """Async variant of `assert_enqueued`. Required for async connections."""
     __tracebackhide__ = True
     expected = await Expected.of(task, args, kwargs).aof_caller()
-    app, connection = expected.app, connection_of(expected.app, expected)
+    app = expected.app
+    connection = connection_of(expected.app, expected)
     found = await arows_of(app, connection, expected.task, parents=expected.needs_parents)
     return expect_one(expected, found, [] if found else await arows_of(app, connection), pending_jobs(app, connection))
 
@@ -115,7 +117,8 @@ def assert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> None:
     """
     __tracebackhide__ = True
     expected = Expected.of(task, args, kwargs).of_caller()
-    app, connection = expected.app, connection_of(expected.app, expected)
+    app = expected.app
+    connection = connection_of(expected.app, expected)
     expect_none(
         expected, rows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)
     )
@@ -125,7 +128,8 @@ async def aassert_not_enqueued(task: Target, /, *args: Any, **kwargs: Any) -> No
     """Async variant of `assert_not_enqueued`. Required for async connections."""
     __tracebackhide__ = True
     expected = await Expected.of(task, args, kwargs).aof_caller()
-    app, connection = expected.app, connection_of(expected.app, expected)
+    app = expected.app
+    connection = connection_of(expected.app, expected)
     expect_none(
         expected, await arows_of(app, connection, expected.task, parents=expected.needs_parents), pending_jobs(app, connection)
     )

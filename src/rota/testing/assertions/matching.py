@@ -99,12 +99,18 @@ class Expected:
         target = as_task(target)
         if isinstance(target, BoundTask):
             inner = target._task
-            app, name, options, given = _app(inner.client), inner.name, target._options, target._given
+            app = _app(inner.client)
+            name = inner.name
+            options = target._options
+            given = target._given
         elif isinstance(target, NamedTask):
-            app, name = _app(target._client), target.name
-            options, given = Options(), frozenset[str]()
+            app = _app(target._client)
+            name = target.name
+            options = Options()
+            given = frozenset[str]()
             for changes in target._changes:
-                options, given = apply(options, changes), explicit_options(given, changes)
+                options = apply(options, changes)
+                given = explicit_options(given, changes)
         else:
             raise ConfigError(
                 f"{brief(target)} is not a task: pass a task of your app, optionally with .using(…), or app.named(…)"
@@ -163,7 +169,8 @@ class Expected:
         if self.payload is None or self.payload == row.args or self.has_outputs:
             return True
         whole = arguments_by_name(self.app, self.task, self.payload)
-        found, encoded = arguments_by_name(self.app, self.task, row.args, parents_of(row)), encode_arguments(whole)
+        found = arguments_by_name(self.app, self.task, row.args, parents_of(row))
+        encoded = encode_arguments(whole)
         return found.keys() == whole.keys() and all(equivalent(found[name], whole[name], encoded[name]) for name in whole)
 
     def _argument_differences(self, found: Mapping[str, object]) -> list[Difference]:

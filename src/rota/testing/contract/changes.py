@@ -89,7 +89,8 @@ class Changing:
     ) -> None:
         worker = join(store)
         job = job_in(store, before, worker)
-        kept, attempts = row(store, job.id), store.attempts(job.id)
+        kept = row(store, job.id)
+        attempts = store.attempts(job.id)
         ACTIONS[transition](store, worker, job)
         allowed = TRANSITIONS[transition].get(before)
         if allowed is None:

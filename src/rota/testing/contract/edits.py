@@ -86,14 +86,16 @@ class Editing:
         assert ids(claim(store, join(store))) == [jobs[2].id, jobs[1].id, jobs[0].id]
 
     def test_a_job_is_claimed_from_the_queue_that_it_was_moved_to(self, store: Store) -> None:
-        worker, id = join(store), queued(store)
+        worker = join(store)
+        id = queued(store)
         edited(store, id, queue="other")
         assert claim(store, worker) == []
         (claimed,) = claim(store, worker, queues=["other"])
         assert (claimed.id, claimed.queue) == (id, "other")
 
     def test_an_edit_to_a_later_time_makes_a_queued_job_scheduled(self, store: Store) -> None:
-        worker, id = join(store), queued(store)
+        worker = join(store)
+        id = queued(store)
         assert edited(store, id, run_at=LATER).after is State.SCHEDULED
         assert (claim(store, worker), row(store, id).due) == ([], LATER)
         assert store.promote(10, now=LATER - 1).next_in == 1
@@ -161,7 +163,8 @@ class Editing:
 
     def test_an_edit_returns_results_in_the_order_of_the_ids_including_unknown_jobs(self, store: Store) -> None:
         worker = join(store)
-        done, unknown = job_in(store, State.SUCCEEDED, worker).id, new().id
+        done = job_in(store, State.SUCCEEDED, worker).id
+        unknown = new().id
         waiting = [queued(store), queued(store, delay=MINUTE)]
         changed = store.edit(Edit(queue="other"), [waiting[1], done, unknown, waiting[0]], now=NOW)
         assert changed == [
@@ -228,7 +231,8 @@ class EditingHeld:
 
 def _one_runs(store: Store) -> tuple[str, list[str]]:
     """Return a worker and the ids of three jobs under a limit of one. The first is running and the others are held."""
-    worker, jobs = join_worker(store), [job(), job(), job()]
+    worker = join_worker(store)
+    jobs = [job(), job(), job()]
     put(store, *jobs)
     assert ids(admit_all(store, worker, ONE)) == [jobs[0].id]
     assert set(found(store, states=HELD)) == {jobs[1].id, jobs[2].id}

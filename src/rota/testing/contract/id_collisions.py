@@ -74,7 +74,8 @@ class IdCollisions:
 
     @pytest.mark.parametrize("outcome", ["again", "succeeded"])
     def test_a_job_that_is_resent_after_it_released_its_key_is_not_a_collision(self, store: Store, outcome: str) -> None:
-        job, worker = new(key="k", key_waiting=True), join(store)
+        job = new(key="k", key_waiting=True)
+        worker = join(store)
         put(store, job)
         finish(store, worker, claim(store, worker)[0], OUTCOMES[outcome])
         before = everything(store)

@@ -83,7 +83,8 @@ class Leases:
         worker, other = join(store), join(store)
         mine = running(store, worker)
         theirs = running(store, other)
-        waiting, unknown = queued(store), new().id
+        waiting = queued(store)
+        unknown = new().id
         done = job_done(store, worker)
         reports = [Report(id, 1, "[1,2]") for id in (mine.id, theirs.id, waiting, unknown, done)]
         heartbeat = store.heartbeat(worker, reports, now=NOW)

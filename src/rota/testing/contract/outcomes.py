@@ -175,7 +175,8 @@ class Outcomes:
         worker = join(store)
         claimed = running(store, worker)
         assert finish(store, worker, claimed, OUTCOMES[outcome])
-        before, attempts = row(store, claimed.id), store.attempts(claimed.id)
+        before = row(store, claimed.id)
+        attempts = store.attempts(claimed.id)
         assert not finish(store, worker, claimed, OUTCOMES[outcome])
         assert not finish(store, worker, claimed, Succeeded())
         assert (row(store, claimed.id), store.attempts(claimed.id)) == (before, attempts)
@@ -209,7 +210,9 @@ class Outcomes:
 
     def test_stale_outcomes_do_not_stop_the_others_of_their_batch(self, store: Store) -> None:
         worker = join(store)
-        good, stale, unknown = running(store, worker), running(store, worker), new()
+        good = running(store, worker)
+        stale = running(store, worker)
+        unknown = new()
         finish(store, worker, stale, Succeeded("1"))
         completions = [
             Completion(stale.id, stale.claim, OUTCOMES["failed"]),

@@ -35,7 +35,8 @@ class PlainClaims:
 
     @pytest.mark.parametrize("queues", [1, 100])
     def test_plain_jobs_never_overtake_a_limited_one(self, store: Store, queues: int) -> None:
-        worker, first = join_worker(store), job("other", priority=2)
+        worker = join_worker(store)
+        first = job("other", priority=2)
         put(store, job("other"), job("mail", priority=1), first)
         found = _claim(store, worker, 1, queues=queues)
         assert (ids(found.claimed), found.needs_admit) == ([first.id], False)
@@ -43,7 +44,8 @@ class PlainClaims:
         assert (found.claimed, found.needs_admit) == ([], True)
 
     def test_plain_jobs_never_take_the_turn_of_a_key_behind_them(self, store: Store) -> None:
-        worker, first = join_worker(store), job("other", priority=1)
+        worker = join_worker(store)
+        first = job("other", priority=1)
         put(store, first, job("other"), job("other"), job("other", fair="a"))
         assert ids(_claim(store, worker, 1).claimed) == [first.id]
         found = _claim(store, worker, 1)

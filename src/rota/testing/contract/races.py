@@ -41,7 +41,8 @@ class Races:
         put(store, *(new(queue=f"q{n % 3}") for n in range(400)))
 
         def drain(clone: Store) -> list[str]:
-            worker, taken = join(clone), []
+            worker = join(clone)
+            taken = []
             while claims := claim(clone, worker, 7, ("q0", "q1", "q2")):
                 taken += ids(claims)
             return taken
@@ -53,7 +54,8 @@ class Races:
         put(store, *(new(priority=n % 3) for n in range(400)))
 
         def work(clone: Store) -> list[str]:
-            worker, done = join(clone), []
+            worker = join(clone)
+            done = []
             claims = claim(clone, worker, 5)
             while claims:
                 result = clone.finish(
@@ -248,7 +250,8 @@ class Races:
         (job,) = put(store, new(max_attempts=1000))
 
         def work(clone: Store) -> int:
-            worker, done = join(clone), 0
+            worker = join(clone)
+            done = 0
             for _ in range(5 * ROUNDS):
                 for claimed in claim(clone, worker, 1):
                     held = row(clone, job.id)
@@ -266,7 +269,8 @@ class Races:
             return  # an in-memory store is private to its process
 
         def drain() -> list[str]:
-            worker, taken = join(store), []
+            worker = join(store)
+            taken = []
             while claims := claim(store, worker, 3):
                 taken += ids(claims)
             return taken

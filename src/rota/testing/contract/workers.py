@@ -103,7 +103,8 @@ class Workers:
         assert row(store, claimed.id) == before
 
     def test_leaving_twice_or_without_having_joined_changes_nothing(self, store: Store) -> None:
-        worker, id = join(store), queued(store)
+        worker = join(store)
+        id = queued(store)
         store.leave(worker, now=NOW)
         store.leave(worker, now=NOW)
         store.leave(new_id(), now=NOW)

@@ -86,7 +86,8 @@ class BoundedFetcher(Fetcher):
         """Also release what exceeds a bound: a store may deliver a job while a claim is under way."""
         if not claimed:
             return []
-        spare, free = self._spare(), self._free_by_queue()
+        spare = self._spare()
+        free = self._free_by_queue()
         fitting: list[Claimed] = []
         surplus: list[EndedAttempt] = []
         for job in claimed:
@@ -129,7 +130,8 @@ class BoundedFetcher(Fetcher):
         """
         if request is None:
             return None
-        free, wanted = self._free_by_queue(), request.limit * self._slots.deferred_per_slot
+        free = self._free_by_queue()
+        wanted = request.limit * self._slots.deferred_per_slot
         not_full = tuple(queue for queue in request.queues if free.get(queue, 1) > 0)
         queues = tuple(queue for queue in not_full if queue not in skip or free[queue] >= wanted) or not_full
         self._unseen |= free.keys() - set(queues)

@@ -61,7 +61,8 @@ class QueueSet:
         if self._discovers_held:
             queued, held = self._store.waiting_queues()
         else:
-            queued, held = self._store.queues(), []
+            queued = self._store.queues()
+            held = []
         names = dict.fromkeys(name for name in (*queued, *held) if name not in self._excluded)
         now = self._clock()
         self.discovery_due_at = now + REFRESH_INTERVAL

@@ -95,7 +95,8 @@ class _Tally:
 
     def add(self, event: Event, record: logging.LogRecord) -> bool:
         """Count an outcome, and return whether it gets its own line."""
-        now, summing = monotonic(), self._in_window > _MAX_LINES
+        now = monotonic()
+        summing = self._in_window > _MAX_LINES
         if summing and now - self._summary_at >= _SUMMARY_INTERVAL:
             self._summary_at = now
             _write(f"so far: {self}")

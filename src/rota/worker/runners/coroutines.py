@@ -127,7 +127,8 @@ class Coroutines:
 
     def _launch(self, attempts: Sequence[Attempt]) -> None:
         """Create a task for each attempt in a fresh context: this may be called from the context of an ended job."""
-        loop, is_borrowed = asyncio.get_running_loop(), self._is_borrowed
+        loop = asyncio.get_running_loop()
+        is_borrowed = self._is_borrowed
         if loop is not self.events.loop:  # it has ended, and its successor has these attempts
             return
         for attempt in attempts:

@@ -333,7 +333,8 @@ class Supervisor:
         watched = [child for child in self._children() if not child.killed and (child.draining or child not in self._leaving)]
         healthy = [child for child in watched if child.is_progressing(min(silence / 2, _PROGRESS_WINDOW))]
         for child in watched:
-            quiet, stalled = child.silent_for(), child.stalled_for(child not in healthy and bool(healthy))
+            quiet = child.silent_for()
+            stalled = child.stalled_for(child not in healthy and bool(healthy))
             if quiet > (silence if child.loaded else max(silence, START_TIMEOUT)):
                 log.error("%s has been unresponsive for %d s and is killed", child, quiet)
                 child.kill()

@@ -95,7 +95,8 @@ class Recipes:
     def test_keys_stay_unique_in_atomic_requests(self):
         unique, lasting = self.report.using(key="k"), self.report.using(key="ever", key_until="forever")
         with transaction.atomic():
-            first, once = unique.enqueue("first"), lasting.enqueue("once")
+            first = unique.enqueue("first")
+            once = lasting.enqueue("once")
             assert unique.enqueue("again").id == unique.post("note", id="1", args=["again"]).id == first.id
         with transaction.atomic():
             assert unique.enqueue("again").id == first.id

@@ -108,7 +108,8 @@ class Target:
                 self._service.action = "map"  # a message of the kind `success` resolves the incident, and any other triggers it
             self.resolves = self._service.action in _RESOLVING_ACTIONS
         if self._scheme in _CLOSED_BY_ALIAS:
-            module, table = sys.modules[type(service).__module__], _CLOSED_BY_ALIAS[self._scheme]
+            module = sys.modules[type(service).__module__]
+            table = _CLOSED_BY_ALIAS[self._scheme]
             require(module, table, library="Apprise", purpose="close incidents")
             require(service, "apikey", "mapping", "priority", "region_name", library="Apprise", purpose="close incidents")
             self._api = getattr(module, table)[self._service.region_name]

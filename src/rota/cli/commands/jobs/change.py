@@ -183,7 +183,8 @@ def _retry_one(
 
 
 def _edited(app: Rota, job: JobRow, values: dict[str, str]) -> JobRow:
-    task, redactor = app.tasks.get(job.task), app._core.redactor()
+    task = app.tasks.get(job.task)
+    redactor = app._core.redactor()
     texts = {field.name: field.text for field in fields_of_job(job, task, redactor)}
     if task is None and (unknown := values.keys() - texts.keys()):
         raise click.UsageError(f"the job has no argument {min(unknown)!r}: check the name, or pass --app to add a parameter")
@@ -344,7 +345,8 @@ def _report(app: Rota, bulk: BulkChange, results: list[Changed], as_json: bool) 
 
 
 def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool) -> None:
-    transition, rows = change.transition, previews(app._core.callers_store).get([id for id in ids if is_id(id)])
+    transition = change.transition
+    rows = previews(app._core.callers_store).get([id for id in ids if is_id(id)])
     states = {row.id: row.state for row in rows}
     allowed = {row.id: row for row in rows if can_change(transition, row)}
     for id in show_effects(app, change, list(allowed.values())).refused:

@@ -51,7 +51,8 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
       rota jobs failures
       rota jobs failures --task shop.tasks.charge --json
     """
-    filters, app = given_filters(ctx), open_existing_app(ctx)
+    filters = given_filters(ctx)
+    app = open_existing_app(ctx)
     search = search_of(app, filters | {"failing": True})
     rows = all_matches(previews(app._core.callers_store), search, now=app.now(), redactor=redactor_of(app))
     groups = groups_among(app.store, rows, redactor_of(app), fold=folds(search) and not every_message)

@@ -40,7 +40,8 @@ class StepFilter:
 
 
 def preview_from_step(app: Rota, job: JobRow, change: Change, as_json: bool) -> None:
-    plan, revived = _plan(app, job, change), _followers(app, job, change)
+    plan = _plan(app, job, change)
+    revived = _followers(app, job, change)
     if as_json:
         counts = {state.value: (state is job.state) + revived * (state is State.CANCELLED) for state in State}
         steps = {"again": [step_record(each) for each in plan.again], "kept": [step_record(each) for each in plan.kept]}
@@ -53,7 +54,8 @@ def preview_from_step(app: Rota, job: JobRow, change: Change, as_json: bool) -> 
 
 def confirm_from_step(app: Rota, job: JobRow, change: Change) -> None:
     """List what will run again, and ask. Raises `MoveRefused` if the job changes before the answer."""
-    plan, revived = _plan(app, job, change), _followers(app, job, change)
+    plan = _plan(app, job, change)
+    revived = _followers(app, job, change)
     _print_plan(plan, change.keep_signals, err=True)
     confirm(f"Retry job {job.id} ({job.task}, {job.state}) from the step {plan.step!r}{_with(revived)}?")
     _plan(app, app.get(job.id).row, change).check_current(job.claim, job.state)

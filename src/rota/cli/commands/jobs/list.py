@@ -145,10 +145,8 @@ def jobs(
     if ctx.invoked_subcommand is not None:
         return
     app = open_existing_app(ctx)
-    store, before = (
-        app._core.callers_store if as_json or as_csv else previews(app._core.callers_store),
-        before and resolve_id(app, before),
-    )
+    store = app._core.callers_store if as_json or as_csv else previews(app._core.callers_store)
+    before = before and resolve_id(app, before)
     which = filter_by(filters["status"] or None, filters["queue"], filters["task"], app._core.client.stored_key(filters["key"]))
     rows = find(store, which, limit, None if next_first else before, app._core.declared_queues())
     if not next_first and (needs_search(filters) or oldest_first):
@@ -255,7 +253,8 @@ def signals(ctx: click.Context, /, as_json: bool, **_: Any) -> None:
         raise click.UsageError(f"--{others[0]} does not apply to `signals`: filter by --queue, --task or --signal")
     app = open_existing_app(ctx)
     waits = all_waits(app._core.admin_store).where(queue, task)
-    summary, now = shown_summary(app.store, redactor_of(app), waits, signal_name), current_time(app)
+    summary = shown_summary(app.store, redactor_of(app), waits, signal_name)
+    now = current_time(app)
     if as_json:
         write_json({"signals": [_group_record(group) for group in summary.groups], "total": summary.jobs})
     elif summary.groups:
@@ -302,13 +301,17 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     job = app.get(resolve_id(app, id))
     row = job.row
     secrets = secrets_of(app, row if as_json else cut_job(row, _MAX_READ))
-    shown, attempts = secrets.job(), [secrets.attempt(each) for each in job.attempts()]
+    shown = secrets.job()
+    attempts = [secrets.attempt(each) for each in job.attempts()]
     parents, links, predecessor = parents_of(app.store, row)
     steps, earlier = steps_of(app.store, row, whole=as_json)
-    marks, changes = marks_of(app.store, row), records_of_job(app.store, row.id)
-    call, lasting = last_call(app.store, row), key_of(app.store, row)
+    marks = marks_of(app.store, row)
+    changes = records_of_job(app.store, row.id)
+    call = last_call(app.store, row)
+    lasting = key_of(app.store, row)
     shown_steps = ShownSteps(app.store, row.id, secrets)
-    steps, marks = [shown_steps.step(each) for each in steps], shown_steps.marks(marks)
+    steps = [shown_steps.step(each) for each in steps]
+    marks = shown_steps.marks(marks)
     unread = unread_of(app.store, row.id).without(secrets)
     call = call and replace(call, progress=secrets.progress(call.progress))
     if as_json:
@@ -415,7 +418,8 @@ def _print_arguments(row: JobRow, parameters: list[str]) -> None:
         _print_field("arguments", "none")
         return
     numbers = [str(number) for number in range(1, len(args) + 1)]
-    names, labels = [*numbers, *kwargs], dict(zip(numbers, parameters, strict=False))
+    names = [*numbers, *kwargs]
+    labels = dict(zip(numbers, parameters, strict=False))
     pending = {slot.argument if isinstance(slot.argument, str) else str(slot.argument + 1) for slot in slots_of(row.args)}
     for index, (name, each) in enumerate(zip(names, [*args, *kwargs.values()], strict=True)):
         _print_field("arguments" if index == 0 else "", f"{labels.get(name, name)} = {each if name in pending else repr(each)}")

@@ -64,7 +64,8 @@ def logs(
 
 
 def _read(app: Rota, id: str, follow: bool) -> Iterator[LogLine]:
-    redactor, after = redactor_of(app), (0, 0)
+    redactor = redactor_of(app)
+    after = (0, 0)
     while True:
         ended = not follow or all(row.state.final for row in app.store.get([id]))  # first: a log precedes its outcome
         for line in shown_log(app.store, id, redactor, after):

@@ -44,7 +44,8 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     app = open_existing_app(ctx)
     id = resolve_id(app, id)
     job = app.get(id).row
-    state, shown = job.state, shown_steps(app, job)
+    state = job.state
+    shown = shown_steps(app, job)
     name = shown.true_name(name)
     stopped = state.final and state is not State.SUCCEEDED
     if stopped and not keep:

@@ -68,7 +68,8 @@ def _allocate_rows(wanted: Sequence[int], height: int) -> list[int]:
 
 
 def _header(snapshot: Snapshot, width: int | None) -> list[str]:
-    total, live = snapshot.total, [row for row in snapshot.workers if row.lease_until > snapshot.now and not row.crashed]
+    total = snapshot.total
+    live = [row for row in snapshot.workers if row.lease_until > snapshot.now and not row.crashed]
     down = f" ({len(snapshot.workers) - len(live)} down)" if len(live) < len(snapshot.workers) else ""
     quiet = f" ({number} quiet)" if (number := sum(row.quiet for row in live)) else ""
     slots = sum(row.concurrency for row in live if not row.quiet)

@@ -74,9 +74,12 @@ class Snapshot(Struct, frozen=True):
 
 def take_snapshot(app: Rota, window: float) -> Snapshot:
     """Take a snapshot. Reads only unfinished jobs and jobs that were enqueued or finished within the window."""
-    started, store = monotonic(), app.store
+    started = monotonic()
+    store = app.store
     now = current_time(app)
-    unfinished, workers, pauses = unfinished_by_queue(store, now), store.workers(), store.pauses()
+    unfinished = unfinished_by_queue(store, now)
+    workers = store.workers()
+    pauses = store.pauses()
     throughput = store.flow(int(window * SECOND), app.now())
     known = app._core.declared_queues()
     in_flight = _in_flight(unfinished)

@@ -153,7 +153,8 @@ class Repair:
 
     def _report(self, phase: RepairPhase, step_sizes: Iterator[int]) -> Iterator[RepairProgress]:
         """Yield progress, given the approximate number of jobs that each step examined."""
-        total, seen = self._total(), 0
+        total = self._total()
+        seen = 0
         for count in step_sizes:
             seen = min(seen + count, total)
             yield RepairProgress(phase, seen, total)

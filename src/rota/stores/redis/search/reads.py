@@ -95,7 +95,8 @@ def scan_scheduled(client: Client, which: Filter, after: tuple[Micros, str] | No
     score = id = None  # the last index entry that was read, after which the script continues
     if after is not None:
         after_due, after_id = after
-        score, id = str(after_due), compact_id(after_id)
+        score = str(after_due)
+        id = compact_id(after_id)
         # A score is a double, which rounds a due time that is centuries away. Round `after` in the same way, so that it can be
         # compared with the positions below.
         after = int(float(score)), after_id

@@ -54,7 +54,8 @@ class RedisSearch(RedisFailures):
         for each in running(client):
             by_queue_and_worker.setdefault((each.queue, each.worker), []).append(each)
         for (queue, worker), busy in by_queue_and_worker.items():
-            jobs, oldest = sum(each.jobs for each in busy), min(each.oldest for each in busy)
+            jobs = sum(each.jobs for each in busy)
+            oldest = min(each.oldest for each in busy)
             rows.append(Unfinished(queue, State.RUNNING, worker, jobs, oldest))
         return rows
 

@@ -32,7 +32,8 @@ _loaded = msgpack.Decoder(int | str | None).decode
 class RedisTransfer(RedisFeature):
     def acquire_transfer_lock(self, lock: TransferLock) -> None:
         # While the store is locked, scripts that write fail with the message `refusal`.
-        refusal, text = transfer_lock.error_text(lock), transfer_lock.to_json(lock)
+        refusal = transfer_lock.error_text(lock)
+        text = transfer_lock.to_json(lock)
         existing = _lock_text(self._ready().run("transfer_lock", lock.id, lock.run, refusal, text, lock.done, lock.takes_over))
         transfer_lock.check_acquirable(None if existing is None else transfer_lock.from_json(existing), lock)
 

@@ -47,7 +47,9 @@ class SequenceBacklogs:
     def test_head_is_due_as_soon_as_its_predecessor_has_finished(self, store: Store) -> None:
         store = having(store, "workflows")
         worker = join(store)
-        first, second, _ = running(store, worker, sequence="s"), queued(store, sequence="s"), queued(store, sequence="s")
+        first = running(store, worker, sequence="s")
+        second = queued(store, sequence="s")
+        _ = queued(store, sequence="s")
         finish(store, worker, first, OUTCOMES["succeeded"])
         assert [(each.head.id, each.head.due) for each in store.sequence_backlogs(10).backlogs] == [(second, NOW)]
 

@@ -114,7 +114,9 @@ class LimitPauses:
         assert _started(store, worker, mail(concurrency=Limit(2, key=lambda tenant: tenant, name=_API)), NOW) == 1
 
     def test_a_wait_counts_from_the_end_of_the_pause(self, store: Store) -> None:
-        worker, paused_for, later = join_worker(store), NOW + _HOUR, NOW + 2 * _HOUR
+        worker = join_worker(store)
+        paused_for = NOW + _HOUR
+        later = NOW + 2 * _HOUR
         _enqueue(store, "a", "a", "a")
         assert store.limit_waits(NOW) == []
         store.pause_partitions([_A], until=None, by="", now=NOW)

@@ -58,7 +58,9 @@ class LimitRaces:
                     most[partition] = max(most.get(partition, 0), running[partition])
 
         def work(clone: Store) -> int:
-            worker, done, idle = join_worker(clone), 0, 0
+            worker = join_worker(clone)
+            done = 0
+            idle = 0
             while idle < 200:
                 found = admit(clone, worker, limits, slots=2)
                 idle = 0 if found.claimed else idle + 1
@@ -107,7 +109,8 @@ class LimitRaces:
         put(store, *(job(tasks[number % 4]) for number in range(120)))
 
         def work(clone: Store) -> int:
-            worker, done = join_worker(clone, *tasks), 0
+            worker = join_worker(clone, *tasks)
+            done = 0
             while clone.find(Filter(states=_WAITING), 1):
                 found = admit(clone, worker, limits, slots=3)
                 completions = [completion_of(each) for each in found.claimed]
