@@ -14,7 +14,7 @@ from rota.http.context import Context
 from rota.http.poller import Update
 from rota.http.problems import HttpError
 from rota.rules.options import MAX_INT32
-from rota.rules.steps.names import split_name
+from rota.rules.steps.names import step_of
 from rota.stores.base import Store
 from rota.tasks.redaction.values import REDACTED
 
@@ -78,7 +78,7 @@ class Cursor:
 
 def true_streams(store: Store, job: str, given: Iterable[str]) -> dict[str, str]:
     """Return the true name of each stream by the name that a client gave, which it may have from an event. It blocks."""
-    stored = [split_name(link.name)[0] for link in store.last_items(job)]
+    stored = [step_of(link.name) for link in store.last_items(job)]
     return {each: next((name for name in stored if _placeholder(job, name) in each), each) for each in given}
 
 

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 
 from rota.errors import JobNotFound, MoveRefused
 from rota.model import ExportedJob, Link, State
-from rota.rules.steps.names import ERROR, INBOX, ONCE, REJECTED, SIGNAL, split_name, stored_name, wait_mark
+from rota.rules.steps.names import ERROR, INBOX, ONCE, REJECTED, SIGNAL, stored_name, tag_of, wait_mark
 
 DELETED = "deleted"
 """The reason in a link whose parent was deleted before it finished."""
@@ -92,7 +92,5 @@ def uncounted(exported: ExportedJob) -> list[Link]:
     parents = [link for link in exported.links if link.parent is not None]
     ended = [link for link in parents if link.outcome is not None]
     ended.sort(key=lambda link: (not link.strict or link.outcome is State.SUCCEEDED, link.n))
-    signals = [
-        link for link in exported.links if exported.job.listening and link.n and split_name(link.name)[1] in (SIGNAL, INBOX)
-    ]
+    signals = [link for link in exported.links if exported.job.listening and link.n and tag_of(link.name) in (SIGNAL, INBOX)]
     return signals + ended[: max(0, (exported.job.waits or 0) - (len(parents) - len(ended)))]

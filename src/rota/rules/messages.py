@@ -16,7 +16,7 @@ from rota.codec.values import brief
 from rota.errors import ConfigError, JobNotFound, MoveRefused
 from rota.model import NewJob, State
 from rota.rules.options import check_name
-from rota.rules.steps.names import ENVELOPE, INBOX, POSTED, split_name, stored_name
+from rota.rules.steps.names import ENVELOPE, INBOX, POSTED, step_of, stored_name
 
 MESSAGE = "message"
 """The field that the saved value of a wait has if it is for a message."""
@@ -70,7 +70,7 @@ def posted_name(name: str, id: str) -> str:
 
 def envelope_name(inbox: str) -> str:
     """Return the stored name of the envelopes of an inbox's messages."""
-    return stored_name(split_name(inbox)[0], ENVELOPE)
+    return stored_name(step_of(inbox), ENVELOPE)
 
 
 def call_of(args: Sequence[Any], kwargs: Mapping[str, Any] | None) -> tuple[tuple[Any, ...], dict[str, Any]]:
@@ -103,7 +103,7 @@ def unread_warning(inboxes: Iterable[str]) -> str:
     >>> unread_warning(map(inbox_name, ["item", "item", "checkout"]))
     "it ended with unread messages: 2 of 'item', 1 of 'checkout'"
     """
-    counts = Counter(split_name(inbox)[0] for inbox in inboxes)
+    counts = Counter(step_of(inbox) for inbox in inboxes)
     listed = ", ".join(f"{count} of {name!r}" for name, count in counts.items())
     return f"it ended with unread messages: {listed}{', or more' if counts.total() >= MAX_COUNTED else ''}"
 

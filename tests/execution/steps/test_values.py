@@ -4,7 +4,7 @@ import pytest
 
 from rota.codec import Signature
 from rota.execution.steps.values import NewStep
-from rota.rules.steps.names import split_name
+from rota.rules.steps.names import step_of
 from rota.rules.steps.replay import Mark, ended
 
 
@@ -28,4 +28,4 @@ def test_a_postponed_step_takes_one_turn(parts):
     step = new_step(run, run.call("book"))
     step.postponed()
     step.postponed()
-    assert [split_name(name)[0] for name, _ in run.journal.unwritten()].count("book") == 1
+    assert [step_of(name) for name, _ in run.journal.unwritten()].count("book") == 1

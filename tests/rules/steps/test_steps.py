@@ -13,7 +13,7 @@ from rota.model import Link
 from rota.model.workflows import Restart
 from rota.rules.dependencies import AT_MOST_ONCE, LEADS_TO_ONCE
 from rota.rules.steps.names import ERROR, REJECTED, SEEN, Match, call_keys, match_calls, stored_name, wait_mark, wait_name
-from rota.rules.steps.restarts import check_from_step, forgotten, restart, unknown_step
+from rota.rules.steps.restarts import check_from_step, links_from_step, restart, unknown_step
 
 NOW, DAY = 1_750_000_000, 86_400
 
@@ -74,7 +74,7 @@ def test_a_restart_keeps_each_signal_that_was_not_rejected() -> None:
 
 def test_a_mark_of_the_run_is_not_a_step() -> None:
     marks = links(stored_name("", SEEN))
-    assert forgotten(marks, "") == []
+    assert links_from_step(marks, "") == []
     assert "it has none" in str(unknown_step("job", marks, "ship"))
 
 

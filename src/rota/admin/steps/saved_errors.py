@@ -7,7 +7,7 @@ from collections.abc import Iterable
 import msgspec
 
 from rota.model import Failure, JobRow, Link, State
-from rota.rules.steps.names import ERROR, SEEN, split_name
+from rota.rules.steps.names import ERROR, SEEN, split_name, step_of, tag_of
 from rota.rules.steps.replay import FailedCall, read_mark
 from rota.stores.base import Store
 from rota.stores.previews import previews, whole_result
@@ -21,7 +21,7 @@ def stuck_step(store: Store, job: JobRow) -> str | None:
     if job.state is not State.FAILED or "workflows" not in store.capabilities:
         return None
     store = previews(store)
-    links = [link for link in store.steps(job.id) if split_name(link.name)[1] == ERROR][-_MAX_ERRORS:]
+    links = [link for link in store.steps(job.id) if tag_of(link.name) == ERROR][-_MAX_ERRORS:]
     if not links or (failure := _last_failure(store, job)) is None:
         return None
     for link in reversed(links):
@@ -29,7 +29,7 @@ def stuck_step(store: Store, job: JobRow) -> str | None:
             continue
         is_same_class = failure.type.rpartition(".")[2] == error.classes[0][1].rpartition(".")[2]
         if is_same_class and failure.message.startswith(f"{error.message or failure.type} ("):  # the job's run adds advice
-            return split_name(link.name)[0]
+            return step_of(link.name)
     return None
 
 

@@ -9,10 +9,10 @@ from msgspec.structs import replace
 
 from rota.admin.steps.waits import Marks
 from rota.model import Link
-from rota.rules.explain.waits import Wait, is_any, is_for_message
+from rota.rules.explain.waits import Wait, is_for_message, is_wait_any
 from rota.rules.messages import message_name
-from rota.rules.steps.names import SIGNAL, split_name
-from rota.rules.steps.restarts import forgotten, unknown_step
+from rota.rules.steps.names import SIGNAL, split_name, step_of
+from rota.rules.steps.restarts import links_from_step, unknown_step
 from rota.stores.base import Store
 from rota.stores.previews import previews
 from rota.tasks.redaction.jobs import JobSecrets
@@ -50,8 +50,8 @@ class ShownSteps:
 
     def saved_step(self, given: str) -> str:
         """Like `true_name`, but raise `ConfigError`, with the names as they are shown, unless the job has saved the step."""
-        if not forgotten(self._links, step := self.true_name(given)):
-            shown = [replace(link, name=self.name(split_name(link.name)[0])) for link in self._links]
+        if not links_from_step(self._links, step := self.true_name(given)):
+            shown = [replace(link, name=self.name(step_of(link.name))) for link in self._links]
             raise unknown_step(self._job, shown, self.name(given))
         return step
 
@@ -92,7 +92,7 @@ class ShownSteps:
         for link in self._links:
             step, tag = split_name(link.name)
             names.append(step)
-            if is_any(link):
+            if is_wait_any(link):
                 names += names_of(self._store, link)
             elif tag == SIGNAL and is_for_message(link):
                 names.append(message_name(step))

@@ -13,7 +13,7 @@ from rota.errors import JobNotFound, NotSupported
 from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
 from rota.model.jobs import Envelope
 from rota.model.workflows import Appended
-from rota.rules.steps.names import INBOX, STREAM, split_name
+from rota.rules.steps.names import INBOX, STREAM, tag_of
 
 _MAX_OUTCOMES = 100_000
 """How many finished jobs are remembered as possible parents."""
@@ -156,10 +156,10 @@ class EagerWorkflows:
         return Appended.SAVED
 
     def unread_messages(self, job: str, limit: int) -> list[Link]:
-        return [link for link in self._links.get(job, ()) if split_name(link.name)[1] == INBOX][:limit]
+        return [link for link in self._links.get(job, ()) if tag_of(link.name) == INBOX][:limit]
 
     def last_items(self, job: str) -> list[Link]:
-        items = {link.name: link for link in self._links.get(job, ()) if split_name(link.name)[1] == STREAM}
+        items = {link.name: link for link in self._links.get(job, ()) if tag_of(link.name) == STREAM}
         return list(items.values())
 
     def _link(self, job: str, name: str, n: int, parent: str, strict: bool, output: bool) -> Link:

@@ -16,7 +16,7 @@ from itertools import count
 from rota._utils.clock import monotonic
 from rota._utils.loops import has_ready_callback, running_loop
 from rota._utils.threads import is_thread
-from rota.rules.steps.names import split_name
+from rota.rules.steps.names import step_of
 from rota.rules.steps.replay import Position, just_before
 from rota.tasks.current_job import is_in_running_job
 
@@ -84,7 +84,7 @@ class Order:
         """The events that come from earlier runs."""
         self._saved_left = 0
         """How many of the expected events come from earlier runs."""
-        self._skipped = {event for event in events if split_name(event)[0] in skipped}
+        self._skipped = {event for event in events if step_of(event) in skipped}
         """The events that a run has skipped. If one of them occurs after all, they are all expected again."""
         self._present: set[str] = set()
         """The events whose steps the task has called."""

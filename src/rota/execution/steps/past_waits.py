@@ -16,7 +16,7 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Run, StepCall
 from rota.model import Link, State
 from rota.rules.explain.waits import gathered, wake_time
-from rota.rules.steps.names import SIGNAL, split_name
+from rota.rules.steps.names import SIGNAL, tag_of
 
 _PAGE = 500
 """The most links that one request reads."""
@@ -80,7 +80,7 @@ class PastWaits:
 
 def _link_count(entry: Link) -> int | None:
     """Return how many links have the outcome of the wait that this journal entry begins, or `None` if it begins none."""
-    _step, tag = split_name(entry.name)
+    tag = tag_of(entry.name)
     if tag:
         return 1 if tag == SIGNAL else None
     return gathered(entry) if wake_time(entry) is None else 0

@@ -33,7 +33,7 @@ from rota.execution.steps.run import Run, StepCall, end_of_rehearsal
 from rota.execution.steps.unread import Unread
 from rota.execution.steps.waits import SignalTimeout
 from rota.model.control import Halt, Suspend
-from rota.rules.steps.names import split_name, wait_name
+from rota.rules.steps.names import step_of, wait_name
 from rota.rules.steps.replay import TOP
 
 T = TypeVar("T")
@@ -75,7 +75,7 @@ class Rehearsal:
         """An unfinished step that has saved steps inside, if any. Only calling its function would reach those inner steps."""
         state = self._journal.replay_state
         for scope, events in state.events.items():
-            step, _tag = split_name(scope)
+            step = step_of(scope)
             is_outermost = scope != TOP and state.inside.get(scope, TOP) == TOP
             # A step is unfinished if it has neither a saved error nor a saved value.
             if events and is_outermost and scope not in state.errors and self._journal.value(step) is None:

@@ -9,7 +9,7 @@ from rota.errors import ArgumentsError
 from rota.model import Link, State
 from rota.model.rehearsal import Finding, Verdict
 from rota.rules.options import MAX_INT32
-from rota.rules.steps.names import INBOX, SIGNAL, split_name
+from rota.rules.steps.names import INBOX, SIGNAL, split_name, tag_of
 from rota.stores.base import WorkflowStore
 
 _PAGE = 200
@@ -35,7 +35,7 @@ def _links(store: WorkflowStore, job: str) -> Iterator[Link]:
 
 def _is_sent(link: Link) -> bool:
     """Return whether the link is stored under a name to which signals or messages go: that of a wait or of an inbox."""
-    _name, tag = split_name(link.name)
+    tag = tag_of(link.name)
     return tag in (SIGNAL, INBOX)
 
 

@@ -17,7 +17,7 @@ from rota.model import Link, Waiting
 from rota.model.signal_waits import SignalWait
 from rota.model.workflows import NEVER
 from rota.rules.messages import MESSAGE, message_name
-from rota.rules.steps.names import SEEN, SIGNAL, split_name
+from rota.rules.steps.names import SEEN, SIGNAL, split_name, step_of, tag_of
 
 _MAX_LISTED = 5
 _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
@@ -106,7 +106,7 @@ def wait_sentences(wait: Wait, sequence: str | None) -> list[str]:
 def wake_time(step: Link) -> Micros | None:
     """Return the time at which a step ends, if it is a sleep."""
     fields = _fields(step) if (wait := any_wait(step)) is None else {"until": wait.until}
-    until = fields.get("until") if len(fields) == 1 or split_name(step.name)[1] == SIGNAL else None
+    until = fields.get("until") if len(fields) == 1 or tag_of(step.name) == SIGNAL else None
     return until if until is not None and 10**15 < until < NEVER else None  # a smaller number is a function's value
 
 
@@ -115,15 +115,15 @@ def is_for_message(wait: Link) -> bool:
     return MESSAGE in _fields(wait)
 
 
-def is_any(step: Link) -> bool:
+def is_wait_any(step: Link) -> bool:
     """Return whether a step is a `wait_any`. The beginning of its value is enough."""
-    return split_name(step.name)[1] == SIGNAL and (step.result or "").startswith('{"any":')
+    return tag_of(step.name) == SIGNAL and (step.result or "").startswith('{"any":')
 
 
 def any_wait(step: Link) -> AnyWait | None:
     """Return the value of a step that is a `wait_any`, unless that is cut."""
     with suppress(msgspec.MsgspecError):
-        return msgspec.json.decode(str(step.result), type=AnyWait) if is_any(step) else None
+        return msgspec.json.decode(str(step.result), type=AnyWait) if is_wait_any(step) else None
     return None
 
 
@@ -151,7 +151,7 @@ def awaited_names(wait: Link) -> list[str]:
 
 def awaited_name(wait: Link) -> str:
     """Return the name of the signal or of the message that a step with the tag `SIGNAL` waits for."""
-    step = split_name(wait.name)[0]
+    step = step_of(wait.name)
     return message_name(step) if is_for_message(wait) else step
 
 
@@ -160,7 +160,9 @@ def signal_waits_of(
 ) -> list[SignalWait]:
     """Return a record for each name that the wait with this stored name and saved value waits for."""
     wait = Link(job, stored, 0, result=text)
-    return [SignalWait(job, task, queue, name, since, due, is_for_message(wait), is_any(wait)) for name in awaited_names(wait)]
+    return [
+        SignalWait(job, task, queue, name, since, due, is_for_message(wait), is_wait_any(wait)) for name in awaited_names(wait)
+    ]
 
 
 def gathered(step: Link) -> int | None:

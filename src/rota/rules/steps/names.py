@@ -76,6 +76,18 @@ def split_name(stored: str) -> tuple[str, str]:
     return step, tag
 
 
+def step_of(stored: str) -> str:
+    """Return the step of a stored name, as `split_name` does."""
+    return stored.partition(_SEPARATOR)[0]
+
+
+def tag_of(stored: str) -> str:
+    """Return the tag of a stored name, as `split_name` does."""
+    rest = stored.partition(_SEPARATOR)[2]
+    tag = rest.partition(_SEPARATOR)[0]
+    return split_name(stored)[1] if tag == AGAIN else tag
+
+
 def wait_name(signal: str, timeouts: int = 0) -> str:
     """Return the stored name of the wait for a signal that follows this many timeouts.
 

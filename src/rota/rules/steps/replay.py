@@ -14,7 +14,7 @@ from msgspec import Struct
 from rota.codec.steps.arguments import Digest
 from rota.codec.steps.errors import TYPES, SavedError
 from rota.model import State
-from rota.rules.steps.names import ERROR, SEEN, SIGNAL, number_in, split_name, stored_name, timeouts_before
+from rota.rules.steps.names import ERROR, SEEN, SIGNAL, number_in, split_name, step_of, stored_name, tag_of, timeouts_before
 
 Position = tuple[float, ...]
 """The place of an event in a replay. `just_before` puts another between any two."""
@@ -118,8 +118,8 @@ class ReplayState:
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
         """Return those of these steps that have a saved value, wait or error. A call that was cancelled has done nothing."""
         failed = {event for event, stored in self.errors.items() if not stored.error.cancelled}
-        events = (each for each in self.events[scope] if each in failed or split_name(each)[1] not in (ERROR, _BEGAN))
-        saved = {split_name(event)[0] for event in events} | self.moved
+        events = (each for each in self.events[scope] if each in failed or tag_of(each) not in (ERROR, _BEGAN))
+        saved = {step_of(event) for event in events} | self.moved
         return [step for step in steps if step in saved]
 
 
@@ -154,7 +154,7 @@ def read_replay_state(saved: Iterable[tuple[str, str]]) -> ReplayState:
     """Return the replay state in these names and values, which are in the order in which they were saved."""
     reader = _Reader()
     links = list(saved)
-    marks = {name: read_mark(text) for name, text in links if split_name(name)[1] == SEEN}
+    marks = {name: read_mark(text) for name, text in links if tag_of(name) == SEEN}
     forgotten = {each: index for index, (name, _) in enumerate(links) if name in marks for each in marks[name].forgotten}
     for index, (name, text) in enumerate(links):
         step, tag = split_name(name)
@@ -204,10 +204,10 @@ class _Reader:
         replay_state.postponed.update(mark.postponed)
         replay_state.strict |= mark.strict
         if mark.forgotten:
-            replay_state.overtaken = {each for each in self._events if split_name(each)[1] == _BEGAN}
+            replay_state.overtaken = {each for each in self._events if tag_of(each) == _BEGAN}
 
     def end(self, index: int, name: str, mark: Mark, *, forgotten_at: int | None) -> None:
-        event = ended(split_name(name)[0], mark.call_index)
+        event = ended(step_of(name), mark.call_index)
         before = self._events.get(mark.before or "")
         if forgotten_at is not None:
             self._replay_state.errors.pop(event, None)
@@ -222,9 +222,9 @@ class _Reader:
     def finish(self) -> ReplayState:
         replay_state = self._replay_state
         for event in self._marked - replay_state.errors.keys():  # the step's value takes the place of that call
-            if self._events.pop(self._values.get(step := split_name(event)[0], ""), None):
+            if self._events.pop(self._values.get(step := step_of(event), ""), None):
                 replay_state.moved.add(step)
-        latest = {split_name(event)[0]: scope for event, scope in replay_state.inside.items()}
+        latest = {step_of(event): scope for event, scope in replay_state.inside.items()}
         for event, position in self._events.items():
             step, tag = split_name(event)
             is_try = tag in (ERROR, _BEGAN)
@@ -237,5 +237,5 @@ class _Reader:
     def _failed(self, event: str, stored: StoredError) -> None:
         if event not in self._replay_state.errors or stored.mark is not None:
             # A value that precedes an error was being saved when the task cancelled the step.
-            self._events.pop(self._values.get(split_name(event)[0], "") if stored.error.cancelled else "", None)
+            self._events.pop(self._values.get(step_of(event), "") if stored.error.cancelled else "", None)
         self._replay_state.errors[event] = stored

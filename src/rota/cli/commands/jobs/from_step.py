@@ -14,7 +14,7 @@ from rota.cli.output.console import confirm, echo
 from rota.cli.output.json import write_json
 from rota.cli.output.secrets import shown_steps
 from rota.model import JobRow, State
-from rota.rules.steps.restarts import forgotten
+from rota.rules.steps.restarts import links_from_step
 from rota.stores.previews import previews
 
 
@@ -30,7 +30,7 @@ class StepFilter:
         """Yield the jobs that have saved the step. The first call that is read to its end reports the others."""
         lacking = 0
         for job in rows:
-            if forgotten(self._store.steps(job.id), self._step):
+            if links_from_step(self._store.steps(job.id), self._step):
                 yield job
             else:
                 lacking += 1

@@ -18,7 +18,7 @@ from rota.model.signal_waits import SignalWait
 from rota.model.workflows import Appended, Delivery, Message, Posted
 from rota.rules.dependencies import KEEPS_SIGNALS, signal_refused
 from rota.rules.messages import message_refused
-from rota.rules.steps.names import INBOX, STREAM, split_name
+from rota.rules.steps.names import INBOX, STREAM, tag_of
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.dependencies.links import decode_appended, encode_known, link_positions, read_counters, read_links
 from rota.stores.redis.feature import RedisFeature
@@ -100,14 +100,14 @@ class RedisMessages(RedisFeature):
     def unread_messages(self, job: str, limit: int) -> list[Link]:
         client = self._ready()
         [counters] = read_counters(client, [job])
-        inboxes = sorted(name for name in counters if split_name(name)[1] == INBOX)
+        inboxes = sorted(name for name in counters if tag_of(name) == INBOX)
         positions = link_positions(counters, inboxes, None)
         return list(islice(read_links(client, job, positions, min(limit, MAX_PER_SCRIPT)), limit))
 
     def last_items(self, job: str) -> list[Link]:
         client = self._ready()
         [counters] = read_counters(client, [job])
-        positions = [(name, each["last"]) for name, each in counters.items() if split_name(name)[1] == STREAM]
+        positions = [(name, each["last"]) for name, each in counters.items() if tag_of(name) == STREAM]
         return list(read_links(client, job, positions))
 
 
