@@ -12,7 +12,7 @@ from typing_extensions import TypeAliasType
 
 from rota import ConfigError, Limit, Rota
 from rota.admin import failure_groups
-from rota.codec.previews import Cut
+from rota.codec.previews import TruncatedJson
 from rota.mail import Mailer, compose
 from rota.model.queries import MAX_ERROR_LENGTH
 from rota.rules.logs import CUT
@@ -153,9 +153,9 @@ def test_an_app_can_add_secret_words():
         ('{"name": "Cookie", "value": "a"}', {"name": "Cookie", "value": REDACTED}),
         ('{"key": "Accept", "value": "a"}', {"key": "Accept", "value": "a"}),
         ('{"password": "a', "[unreadable]"),
-        (Cut('{"value":"a","na'), {"value": "[not shown]", "…": "[not shown]"}),
-        (Cut('[{"user":"a","na'), [{"user": "a"}, "[not shown]"]),
-        (Cut('"ab'), "ab…"),
+        (TruncatedJson('{"value":"a","na'), {"value": "[not shown]", "…": "[not shown]"}),
+        (TruncatedJson('[{"user":"a","na'), [{"user": "a"}, "[not shown]"]),
+        (TruncatedJson('"ab'), "ab…"),
     ],
 )
 def test_headers_and_incomplete_values_show_no_secret(text, shown):
@@ -171,7 +171,7 @@ def test_a_value_that_is_nested_too_deeply_is_hidden(opening, closing):
 
 def test_json_is_rewritten_only_if_it_is_cut_or_has_a_secret():
     assert masked_json("[1.10]", [1.1]) == "[1.10]"
-    assert masked_json(Cut("[1,2"), [1]) == "[1]"
+    assert masked_json(TruncatedJson("[1,2"), [1]) == "[1]"
 
 
 def test_annotations_name_the_secret_fields_of_arrays(memory):
@@ -192,8 +192,8 @@ def test_annotations_name_the_secret_fields_of_arrays(memory):
     [
         ('{"*":["ada","a",1]}', {"*": ["ada", REDACTED, 1]}),
         ('{"user":"ada","*":["a"]}', {"user": "ada", "*": [REDACTED]}),
-        (Cut('{"*":["a"],"us'), {"*": [REDACTED], "…": "[not shown]"}),
-        (Cut('{"password":"a","*":["ada"],"x'), {"password": REDACTED, "*": ["ada"], "…": "[not shown]"}),
+        (TruncatedJson('{"*":["a"],"us'), {"*": [REDACTED], "…": "[not shown]"}),
+        (TruncatedJson('{"password":"a","*":["ada"],"x'), {"password": REDACTED, "*": ["ada"], "…": "[not shown]"}),
         ('[{"token":"a"}]', [{"token": REDACTED}]),
         (b"{}", "[unreadable]"),
     ],

@@ -36,7 +36,7 @@ INTERNAL = "rota.celery."
 """The start of the names of the tasks that Rota adds to an application."""
 TERMINATED = "rota.celery.terminated"
 """The task by which a Celery application's worker is recognized. Only older senders enqueue it."""
-HELD_JOBS = "rota.held_jobs"
+CLAIMED_JOBS = "rota.held_jobs"
 """The command for which a worker returns when each of its jobs started, or `None` for a prefetched one."""
 NO_CONSUMERS = "nothing can consume from a rota+… broker URL: only Celery's `worker` command runs its tasks"
 
@@ -210,7 +210,7 @@ class Control:
 
     def _tasks_of(self, workers: Sequence[WorkerRow], method: str, arguments: Mapping[str, Any]) -> Iterator[dict[str, Any]]:
         """Only a worker knows which of its jobs have started. All jobs of a worker that does not tell count as active."""
-        replies = mailbox.ask(self._url, [each.id for each in workers if self._has_mailbox(each)], HELD_JOBS, {})
+        replies = mailbox.ask(self._url, [each.id for each in workers if self._has_mailbox(each)], CLAIMED_JOBS, {})
         jobs = list(self.jobs([State.RUNNING, *[State.SCHEDULED] * (method == "query_task")]))
         safe = bool(arguments.get("safe"))
         everyone = self.workers() if method == "query_task" else []

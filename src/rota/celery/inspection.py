@@ -1,4 +1,4 @@
-"""A worker's replies to the control commands about itself. Celery's own functions make those that need only the application."""
+"""Replies to Celery's inspect commands. Commands that need no worker state are delegated to Celery."""
 
 from __future__ import annotations
 
@@ -9,27 +9,29 @@ from typing import Any
 
 from celery.worker.control import Panel
 
-from rota.celery.control import HELD_JOBS, INTERNAL, is_custom
+from rota.celery.control import CLAIMED_JOBS, INTERNAL, is_custom
 from rota.celery.worker_state import start_times
 from rota.worker import Worker
 
 
-def answer(controller: Any, worker: Worker, queues: Sequence[str], method: str, arguments: dict[str, Any]) -> Any:
+def handle_command(controller: Any, worker: Worker, queues: Sequence[str], method: str, arguments: dict[str, Any]) -> Any:
     celery = controller.app
     celery.set_current()
     celery.clock.forward()
-    if method == HELD_JOBS:
+    if method == CLAIMED_JOBS:
         _, waiting = worker._slots.snapshot()
         return {"jobs": dict.fromkeys(each.job.id for each in waiting) | start_times()}
     if method == "stats":
         return _stats(controller, worker)
     if method == "active_queues":
+        if worker._registration.quiet:
+            return []
         declared = celery.amqp.queues
-        queues = () if worker._registration.quiet else queues
         return [declared[name].as_dict(recurse=True) if name in declared else {"name": name} for name in queues]
     if method not in ("registered", "conf", "report", "clock") and not is_custom(method):
         raise LookupError(f"the worker has no control command {method!r}")
-    # Without a `consumer`, a command that needs one fails, instead of changing one that never runs.
+    # Rota never runs Celery's consumer. The state omits `consumer`, so that a command that uses it fails instead of
+    # appearing to work.
     reply = Panel.data[method](SimpleNamespace(app=celery, hostname=controller.hostname), **arguments)
     if method == "registered":
         return sorted(

@@ -87,7 +87,8 @@ def run(controller: Any) -> None:
         is_ready = False
         while not (main if main and is_ready else worker).wait(_POLL_INTERVAL):
             shutdown.step()
-            has_died = (server := worker._children.fork_server) is not None and not server.is_alive()
+            server = worker._children.fork_server
+            has_died = server is not None and server.has_crashed()
             if has_died and shutdown.exitcode is None and not worker._stopping.is_set():  # a stopping worker closes it
                 log.critical("the process that forks the pool has died, so the worker exits")
                 shutdown.stop(cold=False, exitcode=EX_FAILURE)
@@ -152,12 +153,12 @@ def _start_mailbox(
     controller: Any, worker: Worker, url: str, queues: list[str], shutdown: Shutdown, beats: _Heartbeats, stack: ExitStack
 ) -> None:
     """Take control commands in a thread of their own, so that a slow one delays no heartbeat."""
-    answer = partial(inspection.answer, controller, worker, queues)
+    handle_command = partial(inspection.handle_command, controller, worker, queues)
 
     def serve() -> None:
         while not stopping.wait(mailbox.POLL_INTERVAL):
             with tolerating("the worker cannot read its control commands", kind=RotaError):
-                beats.set_monitored(mailbox.serve(url, worker.id, answer, shutdown.request))
+                beats.set_monitored(mailbox.serve(url, worker.id, handle_command, shutdown.request))
                 if url in events.monitored:
                     controller.announce_waiting()
 

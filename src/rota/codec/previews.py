@@ -12,45 +12,65 @@ if TYPE_CHECKING:
 else:
     json = LazyModule("json")
 
-_TOKEN = re.compile(r'"(?:[^"\\]|\\u[0-9a-fA-F]{4}|\\[^u])*+(?P<quote>")?|[][{}:,]|[^][{}:,"\s]+')
-OPEN = "\0open"
-"""A key that `closed` adds to each object whose end is missing."""
+_TOKEN = re.compile(
+    r"""
+    "                                            # a string: its opening quote,
+    (?: [^"\\] | \\u[0-9a-fA-F]{4} | \\[^u] )*+  # its characters and complete escapes,
+    (?P<closing_quote>")?                        # and its closing quote, unless it is truncated
+    | [][{}:,]                                   # or punctuation
+    | [^][{}:,"\s]+                              # or a number, true, false or null
+    """,
+    re.VERBOSE,
+)
+TRUNCATED_KEY = "\0open"
+"""A key that `complete_json` adds to each object whose end is missing."""
 
 
-class Cut(str):
+class TruncatedJson(str):
     """The beginning of a JSON text."""
 
     __slots__ = ()
 
 
 def cut(text: Any, length: int) -> Any:
-    """Return a text that is longer than `length` as a `Cut`, and anything else unchanged."""
-    return Cut(text[:length]) if isinstance(text, str) and len(text) > length else text
+    """Return a text that is longer than `length` as a `TruncatedJson`, and anything else unchanged."""
+    return TruncatedJson(text[:length]) if isinstance(text, str) and len(text) > length else text
 
 
-def closed(text: Cut) -> str:
+def complete_json(text: TruncatedJson) -> str:
     """Complete the text to JSON. An unfinished string ends in an ellipsis. An unfinished key or number is left out.
 
-    >>> closed(Cut('[1,["ab')), closed(Cut("[1,23"))
+    >>> complete_json(TruncatedJson('[1,["ab')), complete_json(TruncatedJson("[1,23"))
     ('[1,["ab…"]]', '[1]')
     """
-    stack: list[str] = []
-    end, tail, previous = 0, "", ""
-    for found in _TOKEN.finditer(text):
-        char = found[0][0]
-        is_key = stack[-1:] == ["{"] and previous in "{,"
+    open_brackets: list[str] = []
+    end = 0  # of the part of the text that is kept
+    string_ending = ""
+    previous = ""
+    for token in _TOKEN.finditer(text):
+        char = token[0][0]
+        is_string = char == '"'
+        is_in_object = open_brackets[-1:] == ["{"]
+        is_key = is_in_object and previous in "{,"
+        may_be_unfinished = not is_string and token.end() == len(text)
         previous = char
         if char in "[{":
-            stack.append(char)
+            open_brackets.append(char)
         elif char in "]}":
-            del stack[-1:]
-        elif char == '"' and not found["quote"]:
-            end, tail = (end, "") if is_key else (found.end(), '…"')
+            del open_brackets[-1:]
+        elif is_string and not token["closing_quote"]:
+            if not is_key:
+                end = token.end()
+                string_ending = '…"'
             break
-        elif char in ":," or is_key or (char != '"' and found.end() == len(text)):
+        elif char in ":," or is_key or may_be_unfinished:
             continue
-        end = found.end()
-    parts = [text[:end] + tail]
-    for bracket in reversed(stack):
-        parts.append("]" if bracket == "[" else f"{'' if parts[-1].endswith('{') else ','}{json.dumps(OPEN)}:0}}")
+        end = token.end()
+    parts = [text[:end] + string_ending]
+    for bracket in reversed(open_brackets):
+        if bracket == "[":
+            parts.append("]")
+        else:
+            separator = "" if parts[-1].endswith("{") else ","
+            parts.append(separator + json.dumps(TRUNCATED_KEY) + ":0}")
     return "".join(parts)

@@ -70,7 +70,7 @@ class Context:
     request: ApiRequest
     grant: Grant
     poller: Poller
-    link: SignedLink | None = None
+    signed_link: SignedLink | None = None
     _causes: Causes = field(default_factory=dict)
 
     @property
@@ -151,7 +151,7 @@ class Context:
     def shown(self, row: JobRow) -> Record:
         """Return a job's public JSON form, without its secrets. It may block."""
         job = as_shown(self.grant, row, job_record(self.secrets(row).job(delivers_result=True)))
-        return job if self.link is None else {key: job[key] for key in _SHOWN_BY_LINKS if key in job}
+        return job if self.signed_link is None else {key: job[key] for key in _SHOWN_BY_LINKS if key in job}
 
 
 def respond(value: object, status: int = 200, headers: Mapping[str, str] | None = None) -> Response:

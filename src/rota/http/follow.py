@@ -58,7 +58,7 @@ async def get(context: Context) -> Response:
 
 async def _last_successor(context: Context, row: JobRow) -> JobRow:
     """Follow a superseded job to its last successor, as far as the caller may read. A signed link reads only one job."""
-    while row.superseded_by is not None and context.link is None:
+    while row.superseded_by is not None and context.signed_link is None:
         successor = await context.app.aget(row.superseded_by)
         if not permits(context.grant, "read", successor.row):
             break
@@ -140,12 +140,12 @@ class _EventStream(Response):
 
 
 def _link(context: Context) -> object:
-    return context.link and (context.request.path_params["id"], context.link)
+    return context.signed_link and (context.request.path_params["id"], context.signed_link)
 
 
 def _deadline(context: Context) -> float:
     """Return when the request's signed link expires, on the monotonic clock."""
-    return math.inf if context.link is None else monotonic() + context.link.seconds_left()
+    return math.inf if context.signed_link is None else monotonic() + context.signed_link.seconds_left()
 
 
 async def _while_connected(receive: Receive, work: Coroutine[Any, Any, None]) -> None:

@@ -28,15 +28,17 @@ class PostQuery(Struct, forbid_unknown_fields=True):
     id: str | None = None
 
 
-async def send(context: Context) -> Response:
+async def send_signal(context: Context) -> Response:
+    """Send the request's body to a job as a signal. A signed link that has a fixed value sends that value instead."""
     job = (await context.job("signal")).row
     name = check_name("signal", context.request.path_params["name"])
-    if context.link is not None and context.link.value is not None:
-        return await run_in_threadpool(_send, context, job, name, "application/json", context.link.value)
+    if context.signed_link is not None and context.signed_link.value is not None:
+        return await run_in_threadpool(_send, context, job, name, "application/json", context.signed_link.value)
     return await run_in_threadpool(_send, context, job, name, context.content_type, await context.body())
 
 
-async def post(context: Context) -> Response:
+async def post_message(context: Context) -> Response:
+    """Post the request's body to a job as a message. A repeated `?id=` adds no second message."""
     job = (await context.job("signal")).row
     name = context.request.path_params["name"]
     return await run_in_threadpool(_post, context, job, name, context.query(PostQuery).id, await context.body())
@@ -50,7 +52,8 @@ def _post(context: Context, job: JobRow, name: str, message_id: str | None, body
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
     refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
-    if added := context.app.get(id).post(name, value, message_id):
+    added = context.app.get(id).post(name, value, message_id)
+    if added:
         context.audit("post", f"posted a message {shown!r} to job {id}", [id])
     return respond({"id": id, "name": name, "added": added})
 
@@ -61,8 +64,9 @@ def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> R
     app = context.app
     text, value = _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
-    refuse_mismatch(check := check_signal(app.store, id, name, text, is_strict=context.link is None))
-    if context.link is None:
+    check = check_signal(app.store, id, name, text, is_strict=context.signed_link is None)
+    refuse_mismatch(check)
+    if context.signed_link is None:
         refuse_placeholder(context, name, text)
     try:
         sent = app.signal(id, name, value)
@@ -77,9 +81,9 @@ def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> R
 
 
 def _shown_name(context: Context, job: JobRow, name: str) -> str:
-    """Return a name for the audit log, and refuse one that is redacted already.
+    """Return the name of a signal or message without its secrets, for the audit log.
 
-    Unlike the dashboard, the API does not look up its true name: an app may take the secret in a name as proof of a caller.
+    Reject redacted names instead of resolving them, because an app may use a secret signal name to authenticate callers.
     """
     steps = ShownSteps(context.app.store, job.id, context.secrets(job))
     if steps.true_name(name) != name:
@@ -90,7 +94,8 @@ def _shown_name(context: Context, job: JobRow, name: str) -> str:
 def _read(kind: str, body: bytes) -> tuple[str, object]:
     """Return a body as JSON, and as the value to send."""
     try:
-        return (text := _json_of(kind, body)), raw_json(text)
+        text = _json_of(kind, body)
+        return text, raw_json(text)
     except (ArgumentsError, RefusedJson, UnicodeDecodeError) as error:
         raise HttpError(400, str(error)) from None
 

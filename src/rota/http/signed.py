@@ -50,7 +50,7 @@ def admit(links: Links | None, scope: Scope, view: View) -> tuple[View, Grant, S
     signature, parameters = scope[SIGNATURE], scope["path_params"]
     if view in (follow.get, follow.events):
         return view, Grant(_USER, actions=["read"]), verify(links, signature, parameters["id"], None)
-    if view is signal_routes.send:
+    if view is signal_routes.send_signal:
         return _signal, Grant(_USER, actions=["signal"]), verify(links, signature, parameters["id"], parameters["name"])
     raise HttpError(403, "this link is not valid for this request")
 
@@ -64,13 +64,13 @@ def refusal(error: HttpError) -> Response:
 
 async def _signal(context: Context) -> Response:
     request = context.request
-    value = context.link.value if context.link else None
+    value = context.signed_link.value if context.signed_link else None
     if request.method != "POST":
         if value is None:
             raise HttpError(405, "send the signal's value to this link by POST", {"Allow": "POST"})
         return _page("Confirm your answer", f"{request.path_params['name']}: {value.decode()}", _FORM)
     try:
-        response = await signal_routes.send(context)
+        response = await signal_routes.send_signal(context)
     except RotaError as error:
         problem = HttpError.of(error)
         raise (HttpError(409, "the job has already finished") if problem.status == 409 else problem) from None

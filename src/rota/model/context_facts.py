@@ -38,7 +38,7 @@ class Fact(Generic[_T]):
             return None
         try:
             return self._decode(context).value  # type: ignore[attr-defined, no-any-return]
-        except (MsgspecError, ValueError, RecursionError, TypeError):  # a preview's `Cut` raises TypeError
+        except (MsgspecError, ValueError, RecursionError, TypeError):  # a preview's `TruncatedJson` raises TypeError
             return None
 
 

@@ -206,7 +206,7 @@ class OpenTransaction:
 
         The job would fail, or with psycopg2 commit that work's writes.
         """
-        if interrupted.declared is not self._declared or interrupted.attempt is self._work.attempt:
+        if interrupted.transaction is not self._declared or interrupted.attempt is self._work.attempt:
             return
         if not any(each is interrupted.connection for each in kept_for_process() + kept_for_thread()):
             return  # it belongs to another thread

@@ -15,7 +15,7 @@ import pydantic
 import pytest
 from pydantic import Field
 
-from rota.codec.previews import Cut, cut
+from rota.codec.previews import TruncatedJson, cut
 from rota.codec.steps.arguments import Digest, StepArguments, split_digest, with_digest
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
@@ -153,7 +153,7 @@ def test_a_value_with_an_appended_digest_decodes_as_the_same_json(saved):
 def test_a_preview_that_ends_in_the_digest_has_the_whole_value():
     text = with_digest("[1,2]", Digest("0f" * 16, "ab"))
     previews = [split_digest(cut(text, length))[0] for length in (3, 6, 100)]
-    assert [(each, isinstance(each, Cut)) for each in previews] == [("[1,", True), ("[1,2]", False), ("[1,2]", False)]
+    assert [(each, isinstance(each, TruncatedJson)) for each in previews] == [("[1,", True), ("[1,2]", False), ("[1,2]", False)]
 
 
 def test_a_value_of_0_2_0_keeps_its_digest():

@@ -438,7 +438,7 @@ def test_a_job_waits_for_a_kept_connection_that_interrupted_work_still_has(postg
         db.get().execute(shop.order(number))
         if number == 1:
             interrupt()
-            eventually(lambda: any(each.is_wanted for each in list(busy_connections)))
+            eventually(lambda: any(each.is_requested for each in list(busy_connections)))
             db.get().execute(shop.order(3))
 
     with connection, app.beside(concurrency=2):

@@ -109,7 +109,7 @@ def screen_width() -> int | None:
 
 
 def _minimum(column: Column, texts: Sequence[str]) -> int:
-    """Return the width below which a flexible column is not truncated."""
+    """Return a flexible column's preferred minimum width. `_fit` goes below it only if no other column can shrink."""
     ends = [1 + _width(_last_part(text)) for text in texts if column.cut_middle]
     return max([_MIN_WIDTH, *(min(end, _MAX_END) for end in ends)])
 
@@ -142,7 +142,12 @@ def _fit(columns: Sequence[Column], natural: Sequence[int], minimums: Sequence[i
 def _fit_cell(column: Column, text: str, width: int, last: bool) -> str:
     """Truncate or pad text to the width. The last column is not padded."""
     if _width(text) > width:
-        tail = max((width - 1) * 2 // 3, min(width - 1, _width(_last_part(text)))) if column.cut_middle else 0
+        tail = 0
+        if column.cut_middle:
+            available = width - 1  # the ellipsis takes one cell
+            two_thirds = available * 2 // 3
+            function_name_width = min(available, _width(_last_part(text)))
+            tail = max(two_thirds, function_name_width)
         text = _cut(text, width, tail)
     fill = " " * (width - _width(text))
     if column.right:

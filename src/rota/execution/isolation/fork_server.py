@@ -31,7 +31,10 @@ _LOST = 255
 
 
 class ForkServer:
-    """Create it before any thread or connection, which its processes could not use. It exits with the worker."""
+    """A copy of the worker's process that forks isolated processes on request. It exits with the worker.
+
+    Create it before the worker starts a thread or opens a connection, because forked processes could not use those.
+    """
 
     def __init__(self, prepare: Callable[[], object] = lambda: None) -> None:
         """`prepare` is called once in the server."""
@@ -63,11 +66,12 @@ class ForkServer:
             raise reply
         return ForkedProcess(reply, status)
 
-    def is_alive(self) -> bool:
-        """The server sends nothing on this socket, so it is readable only once it is closed."""
-        with suppress(OSError, ValueError):  # this end has been closed
-            return not wait([self._socket], 0)
-        return True
+    def has_crashed(self) -> bool:
+        """Return whether the server has exited by itself. After `close`, this returns `False`."""
+        with suppress(OSError, ValueError):  # `close` has closed this end
+            # The server sends nothing on this socket, so it is readable only once the server's end is closed.
+            return bool(wait([self._socket], 0))
+        return False
 
     def close(self) -> None:
         """Any process that is left is killed."""
@@ -129,13 +133,14 @@ def _serve(requests: socket.socket, inheritance: Inheritance) -> None:
                 reader.send(child.exitcode)
             child.close()
         if is_asked:
-            if not (descriptors := socket.recv_fds(requests, 1, 2)[1]):
+            _message, descriptors, _flags, _address = socket.recv_fds(requests, bufsize=1, maxfds=2)
+            if not descriptors:  # the worker has closed its end
                 return
             connections: list[Connection[Any, Any]] = [Connection(each) for each in descriptors]
             pipe, status = connections
             with pipe, suppress(EOFError, ConnectionError):
                 main = partial(_main, status.recv_bytes(), pipe, [requests, status, *children.values()])
-                child = multiprocessing.get_context("fork").Process(None, inheritance.run, "rota-isolated", (main,))
+                child = multiprocessing.get_context("fork").Process(target=inheritance.run, name="rota-isolated", args=(main,))
                 try:
                     child.start()
                 except OSError as error:

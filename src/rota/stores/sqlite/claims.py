@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Any
+from typing import Any, NamedTuple
 
 import msgspec
 
@@ -11,34 +11,39 @@ from rota.rules.queues.pauses import is_queue_paused
 from rota.stores.base.dialect import Row
 from rota.stores.sqlite.queries import Cursor
 
-FIRST_QUEUED = {
-    "claim": ("merge_queues", "claim"),
-    "plain_claim": ("merge_queues", "claim"),
-    "claim_skipping": ("first_skipping", "claim"),
-    "claim_items": ("first_items", "claim_items"),
-    "candidates": ("merge_queues", "candidates"),
-    "candidates_merged": ("merge_queues", "candidates"),
-    "candidates_chosen": ("chosen_rowids", "candidates"),
-    "candidates_skipping": ("first_skipping", "candidates"),
-}
-"""For each query that callers name, the two queries that implement it on SQLite.
 
-The find query returns row ids. The jobs query reads the jobs with those row ids, and may claim them.
-"""
+class _Queries(NamedTuple):
+    find: str
+    """Returns row ids."""
+    jobs: str
+    """Reads the jobs with those row ids, and may claim them."""
+
+
+FIRST_QUEUED = {
+    "claim": _Queries(find="merge_queues", jobs="claim"),
+    "plain_claim": _Queries(find="merge_queues", jobs="claim"),
+    "claim_skipping": _Queries(find="first_skipping", jobs="claim"),
+    "claim_items": _Queries(find="first_items", jobs="claim_items"),
+    "candidates": _Queries(find="merge_queues", jobs="candidates"),
+    "candidates_merged": _Queries(find="merge_queues", jobs="candidates"),
+    "candidates_chosen": _Queries(find="chosen_rowids", jobs="candidates"),
+    "candidates_skipping": _Queries(find="first_skipping", jobs="candidates"),
+}
+"""For each query that callers name, the two queries that implement it on SQLite."""
 FIRST_HELD = {"release_held": "release_held_by_task", "first_held_jobs": "first_held_jobs_by_task"}
 """For each query, the variant that uses the index of held jobs by task."""
-_SELECT = slice(1)
-"""The first statement of a jobs query, which reads the jobs."""
-_UPDATE = slice(1, None)
-"""The other statements, which claim the jobs."""
+_READ_STATEMENT = slice(1)
+"""Picks the first statement of a jobs query: the `select` that reads the jobs."""
+_CLAIM_STATEMENTS = slice(1, None)
+"""Picks the remaining statements: the `update` that claims the jobs. `candidates` has none."""
 MAX_INLINE = 65_536
 """Arguments of this many characters or more are faster to read directly than packed into JSON."""
 _ID, _ARGS, _PRIORITY, _DUE = 0, 3, 7, 8
 """Columns of a claimed job."""
 
 
-def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[Row]:
-    """Run one of `FIRST_QUEUED` with the parameters `given`, and return its jobs.
+def first_queued(cursor: Cursor, query: str, params: Mapping[str, Any]) -> list[Row]:
+    """Run one of `FIRST_QUEUED`, and return its jobs.
 
     For `plain_claim`, the row of `plain_claim_status` follows the jobs. If that row leaves the jobs to `admit`, nothing is
     claimed and only that row is returned.
@@ -47,30 +52,30 @@ def first_queued(cursor: Cursor, query: str, given: Mapping[str, Any]) -> list[R
     reach this share. If no arguments are null, all the jobs therefore fit in `max_bytes`. Otherwise `_with_large_args` reads
     the missing arguments, and drops the jobs that come after `max_bytes` is reached.
     """
-    params = {**without_paused(cursor, given)}
-    params["max_inline"] = min(MAX_INLINE, given["max_bytes"] // (given["limit"] or 1))
+    query_params = {**without_paused(cursor, params)}
+    query_params["max_inline"] = min(MAX_INLINE, params["max_bytes"] // (params["limit"] or 1))
     find_query, jobs_query = FIRST_QUEUED[query]
-    if find_query == "merge_queues" and len(params["queues"]) == 1:
+    if find_query == "merge_queues" and len(query_params["queues"]) == 1:
         find_query = "first_of_queue"
-        params["queue"] = params["queues"][0]
+        query_params["queue"] = query_params["queues"][0]
     elif find_query == "first_skipping" and _ensure_index(cursor, "task_index_status", "create_task_index"):
         find_query = "first_by_task"
-    [[rowids]] = cursor.run(find_query, params)
-    params["rowids"] = rowids
+    [[rowids]] = cursor.run(find_query, query_params)
+    query_params["rowids"] = rowids
 
     status: list[Row] = []
     if query == "plain_claim":
-        status = cursor.run("plain_claim_status", params)
-        needs_admit = status and status[0][0]
-        if needs_admit:
-            return status
+        status = cursor.run("plain_claim_status", query_params)
+        for needs_admit, _next_opening_in in status:  # at most one row
+            if needs_admit:
+                return status
 
-    found = cursor.run(jobs_query, params, _SELECT)
+    found = cursor.run(jobs_query, query_params, _READ_STATEMENT)
     if any(row[_ARGS] is None for row in found):
-        found = _with_large_args(cursor, found, params["max_bytes"])
-        params["rowids"] = msgspec.json.decode(rowids)[: len(found)]
+        found = _with_large_args(cursor, found, query_params["max_bytes"])
+        query_params["rowids"] = msgspec.json.decode(rowids)[: len(found)]
     if found:
-        cursor.run(jobs_query, params, _UPDATE)
+        cursor.run(jobs_query, query_params, _CLAIM_STATEMENTS)
     return found + status
 
 

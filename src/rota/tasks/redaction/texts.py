@@ -12,7 +12,7 @@ from os.path import commonprefix
 from typing import Any, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
-from rota.codec.previews import OPEN, Cut, closed
+from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
 from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
@@ -63,7 +63,8 @@ def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
     passwords = (unquote(text[start:end]) for start, end in _url_passwords(text))
     found = [Secret(each, True) for each in passwords if len(each) >= _LONG]
     with suppress(ValueError, RecursionError):
-        found += _hidden(redactor, json.loads(closed(text) if isinstance(text, Cut) else text), shown, is_inside=False)
+        value = json.loads(complete_json(text) if isinstance(text, TruncatedJson) else text)
+        found += _hidden(redactor, value, shown, is_inside=False)
     return found
 
 
@@ -202,7 +203,7 @@ def _hidden(redactor: Redactor, value: Any, shown: Any, *, is_inside: bool) -> I
     if shown is REDACTED and isinstance(value, dict | list):
         yield from _hidden(redactor, value, redactor.value(value), is_inside=True)
     elif isinstance(value, dict) and isinstance(shown, dict):
-        for key in value.keys() - {OPEN, CELERY_ENVELOPE}:  # an envelope has the task's name and other harmless words
+        for key in value.keys() - {TRUNCATED_KEY, CELERY_ENVELOPE}:  # an envelope has the task's name and other harmless words
             yield from _hidden(redactor, value[key], shown.get(key), is_inside=is_inside)
     elif isinstance(value, list) and isinstance(shown, list):
         for item, shown_item in zip(value, shown, strict=False):

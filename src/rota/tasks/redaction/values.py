@@ -13,7 +13,7 @@ from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_ty
 
 from rota._utils.signatures import read_annotations, read_signature
 from rota.codec.pending import readable_payload
-from rota.codec.previews import OPEN, Cut, closed
+from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.context_facts import METADATA
@@ -116,12 +116,12 @@ class Redactor:
         found = _decode(job.args, readable_payload) if isinstance(job.args, str) else _UNREADABLE
         if not isinstance(found, dict):
             return self._redact(found, _Hints(), 0)
-        found.pop(OPEN, None)
+        found.pop(TRUNCATED_KEY, None)
         hints = self._hints(job.task)
         shown = {name: self._member(name, value, hints.get(name, ()), 0) for name, value in found.items()}
         if isinstance(unnamed := found.get("*"), list) and (names := self.positional_names(job.task, found)):
             shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
-            if isinstance(job.args, Cut) and self._may_be_secret(job.task, found):
+            if isinstance(job.args, TruncatedJson) and self._may_be_secret(job.task, found):
                 shown["*"] = [REDACTED] * len(unnamed)
         return _marked(job.args, shown)
 
@@ -241,7 +241,7 @@ class Redactor:
             shown["value"] = REDACTED
         if "content" in value and is_mail(value):
             shown["content"] = _MAIL_CONTENT
-        if shown.pop(OPEN, None) is not None and "value" in shown:  # the missing part may have the name of a secret
+        if shown.pop(TRUNCATED_KEY, None) is not None and "value" in shown:  # the missing part may have the name of a secret
             shown["value"] = _NOT_SHOWN
         return shown
 
@@ -309,12 +309,12 @@ def is_mail(value: Mapping[str, Any]) -> bool:
 def masked_json(stored: str, redacted: object) -> str:
     """Return the redacted value as JSON, or the stored text if it is whole and hides nothing."""
     text = json.dumps(redacted, ensure_ascii=False, separators=(",", ":"))
-    return text if isinstance(stored, Cut) or REDACTED in text or TOO_DEEP in text else stored
+    return text if isinstance(stored, TruncatedJson) or REDACTED in text or TOO_DEEP in text else stored
 
 
 def _decode(text: str, prepare: Callable[[str], str] = str) -> Any:
     try:
-        return json.loads(prepare(closed(text) if isinstance(text, Cut) else text))
+        return json.loads(prepare(complete_json(text) if isinstance(text, TruncatedJson) else text))
     except RecursionError:
         return TOO_DEEP
     except (ValueError, TypeError):  # the raw text could contain a secret
@@ -323,7 +323,7 @@ def _decode(text: str, prepare: Callable[[str], str] = str) -> Any:
 
 def _marked(text: str | None, shown: Any) -> Any:
     """Add a marker to a list or object that was truncated."""
-    if not isinstance(text, Cut):
+    if not isinstance(text, TruncatedJson):
         return shown
     return [*shown, _NOT_SHOWN] if isinstance(shown, list) else shown | {"…": _NOT_SHOWN} if isinstance(shown, dict) else shown
 

@@ -28,10 +28,10 @@ _POLL_INTERVAL = 0.01
 class Abort:
     """Aborts one transaction, but never after `withdraw`: by then a pool may have given the connection to other work."""
 
-    def __init__(self, name: str, declared: object, attempt: Owner, watch: Watch, *, is_on_sqlite: bool) -> None:
+    def __init__(self, name: str, transaction: object, attempt: Owner, watch: Watch, *, is_on_sqlite: bool) -> None:
         self._name = name
         self._job = attempt.job
-        self._busy = BusyConnection(watch.driver_connection(), attempt, declared)
+        self._busy = BusyConnection(watch.driver_connection(), attempt, transaction)
         self._watch: Watch | None = watch
         self._is_on_sqlite = is_on_sqlite
         self._loop = running_loop()
@@ -99,7 +99,7 @@ class Abort:
                 return
             self._end(self._roll_back)
         while not self._withdrawn.wait(_POLL_INTERVAL):
-            if self._busy.is_wanted and monotonic() >= hung_at:
+            if self._busy.is_requested and monotonic() >= hung_at:
                 with self._lock:
                     self._end(self._disconnect)
                 return

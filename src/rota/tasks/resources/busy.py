@@ -27,7 +27,7 @@ class _Timed(Protocol):
 
 def waiting(busy: BusyConnection, attempt: object) -> Iterator[None]:
     """Yield while `attempt` must wait, and the caller sleeps each time. The wait does not count toward the job's timeout."""
-    busy.is_wanted = True
+    busy.is_requested = True
     last = monotonic()
     give_up_at = last + _MAX_WAIT
     while busy in busy_connections and last < give_up_at:
@@ -48,7 +48,7 @@ def wait_for_resource(value: object) -> None:
     for busy in list(busy_connections):
         if busy.attempt is attempt or not any(each is busy.connection for each in kept):
             continue
-        busy.is_wanted = True
+        busy.is_requested = True
         if running_loop() is None:
             for _ in waiting(busy, attempt):
                 time.sleep(POLL_INTERVAL)
