@@ -17,7 +17,7 @@ from rota.model import Inserted, NewJob
 pytestmark = pytest.mark.all_stores
 
 
-class Counter:
+class GroupSizeRecorder:
     """A fake store that records the size of each inserted group, and can be made to block or to raise."""
 
     def __init__(self) -> None:
@@ -37,15 +37,15 @@ class Counter:
 
 
 @pytest.fixture
-def counter() -> Counter:
-    return Counter()
+def recorder() -> GroupSizeRecorder:
+    return GroupSizeRecorder()
 
 
 @pytest.fixture
-def batcher(counter: Counter) -> Iterator[AsyncBatcher]:
-    batcher = AsyncBatcher(counter.insert)
+def batcher(recorder: GroupSizeRecorder) -> Iterator[AsyncBatcher]:
+    batcher = AsyncBatcher(recorder.insert)
     yield batcher
-    counter.free.set()
+    recorder.free.set()
     batcher.close()
 
 
@@ -53,87 +53,89 @@ def a_job(task: str = "t") -> NewJob:
     return NewJob(new_id(), task, "default", "{}")
 
 
-async def until_reached(counter: Counter) -> None:
+async def until_reached(recorder: GroupSizeRecorder) -> None:
     """Wait until a group is on its way into the store."""
-    await asyncio.to_thread(counter.reached.wait, 30)
+    await asyncio.to_thread(recorder.reached.wait, 30)
 
 
-def test_concurrent_calls_share_a_transaction_and_each_gets_its_own_result(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_concurrent_calls_share_a_transaction_and_each_gets_its_own_result(
+    batcher: AsyncBatcher, recorder: GroupSizeRecorder
+) -> None:
     async def main() -> None:
-        counter.free.clear()
+        recorder.free.clear()
         first = batcher.insert(a_job())
-        await until_reached(counter)
+        await until_reached(recorder)
         given = [a_job() for _ in range(32)]
         others = [batcher.insert(each) for each in given]
         await asyncio.sleep(0)
-        counter.free.set()
+        recorder.free.set()
         await first
         for each, result in zip(given, await asyncio.gather(*others), strict=True):
             assert each.id == result.id
 
     asyncio.run(main())
-    assert counter.groups == [1, 32]
+    assert recorder.groups == [1, 32]
 
 
-def test_a_large_group_goes_in_several_transactions(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_a_large_group_goes_in_several_transactions(batcher: AsyncBatcher, recorder: GroupSizeRecorder) -> None:
     async def main() -> None:
-        counter.free.clear()
+        recorder.free.clear()
         waiting = [batcher.insert(a_job()) for _ in range(3_200)]
-        await until_reached(counter)
-        counter.free.set()
+        await until_reached(recorder)
+        recorder.free.set()
         await asyncio.gather(*waiting)
 
     asyncio.run(main())
-    assert sum(counter.groups) == 3_200
-    assert max(counter.groups) <= 1_000
+    assert sum(recorder.groups) == 3_200
+    assert max(recorder.groups) <= 1_000
 
 
 @pytest.mark.parametrize("error", [ValueError("bad"), SystemExit(1)], ids=repr)
 def test_a_job_that_is_refused_does_not_fail_its_neighbours(
-    batcher: AsyncBatcher, counter: Counter, error: BaseException
+    batcher: AsyncBatcher, recorder: GroupSizeRecorder, error: BaseException
 ) -> None:
     async def main() -> list[object]:
-        counter.free.clear()
+        recorder.free.clear()
         first = batcher.insert(a_job())
-        await until_reached(counter)
-        counter.refuses = lambda group: error if any(job.task == "bad" for job in group) else None
+        await until_reached(recorder)
+        recorder.refuses = lambda group: error if any(job.task == "bad" for job in group) else None
         waiting = [asyncio.create_task(_caught(batcher, a_job(task=task))) for task in ("good", "bad", "good")]
         await asyncio.sleep(0)
-        counter.free.set()
+        recorder.free.set()
         await first
         return await asyncio.gather(*waiting)
 
     good, bad, also_good = asyncio.run(main())
     assert (type(good), bad, type(also_good)) == (Inserted, error, Inserted)
-    assert counter.groups == [1, 3, 1, 1, 1]
+    assert recorder.groups == [1, 3, 1, 1, 1]
 
 
 async def _caught(batcher: AsyncBatcher, given: NewJob) -> object:
-    """What became of it, with an error as a value: one that ends a program would end the loop."""
+    """Insert a job, and return the result or the exception. An uncaught `SystemExit` would stop the event loop."""
     try:
         return await batcher.insert(given)
     except BaseException as error:
         return error
 
 
-def test_an_unavailable_store_fails_all_pending_calls_at_once(batcher: AsyncBatcher, counter: Counter) -> None:
-    counter.refuses = lambda group: StoreUnavailable("unavailable")
+def test_an_unavailable_store_fails_all_pending_calls_at_once(batcher: AsyncBatcher, recorder: GroupSizeRecorder) -> None:
+    recorder.refuses = lambda group: StoreUnavailable("unavailable")
 
     async def main() -> None:
         for result in await asyncio.gather(*(batcher.insert(a_job()) for _ in range(10)), return_exceptions=True):
             assert isinstance(result, StoreUnavailable)
 
     asyncio.run(main())
-    assert sum(counter.groups) == 10
+    assert sum(recorder.groups) == 10
 
 
-def test_a_cancelled_caller_does_not_affect_the_others(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_a_cancelled_caller_does_not_affect_the_others(batcher: AsyncBatcher, recorder: GroupSizeRecorder) -> None:
     async def main() -> None:
-        counter.free.clear()
+        recorder.free.clear()
         cancelled, stays = (batcher.insert(a_job()) for _ in range(2))
-        await until_reached(counter)
+        await until_reached(recorder)
         cancelled.cancel()
-        counter.free.set()
+        recorder.free.set()
         assert isinstance(await stays, Inserted)
         with pytest.raises(asyncio.CancelledError):
             await cancelled
@@ -141,19 +143,19 @@ def test_a_cancelled_caller_does_not_affect_the_others(batcher: AsyncBatcher, co
     asyncio.run(main())
 
 
-def test_a_closed_event_loop_does_not_affect_later_callers(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_a_closed_event_loop_does_not_affect_later_callers(batcher: AsyncBatcher, recorder: GroupSizeRecorder) -> None:
     async def abandon() -> None:
-        counter.free.clear()
+        recorder.free.clear()
         task = batcher.insert(a_job())
-        await until_reached(counter)
+        await until_reached(recorder)
         task.cancel()
 
     asyncio.run(abandon())
-    counter.free.set()
+    recorder.free.set()
     assert isinstance(asyncio.run(_caught(batcher, a_job())), Inserted)
 
 
-def test_several_event_loops_share_the_batcher(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_several_event_loops_share_the_batcher(batcher: AsyncBatcher, recorder: GroupSizeRecorder) -> None:
     together = threading.Barrier(4)
     matches: list[bool] = []
 
@@ -172,16 +174,18 @@ def test_several_event_loops_share_the_batcher(batcher: AsyncBatcher, counter: C
     for thread in threads:
         thread.join()
     assert matches == [True] * 4
-    assert sum(counter.groups) == 200
+    assert sum(recorder.groups) == 200
 
 
-def test_closing_inserts_the_pending_jobs_and_the_batcher_can_reopen(batcher: AsyncBatcher, counter: Counter) -> None:
+def test_closing_inserts_the_pending_jobs_and_the_batcher_can_reopen(
+    batcher: AsyncBatcher, recorder: GroupSizeRecorder
+) -> None:
     async def main() -> None:
-        counter.free.clear()
+        recorder.free.clear()
         waiting = [batcher.insert(a_job()) for _ in range(5)]
-        await until_reached(counter)
+        await until_reached(recorder)
         closing = asyncio.create_task(asyncio.to_thread(batcher.close))
-        counter.free.set()
+        recorder.free.set()
         assert len(await asyncio.gather(*waiting)) == 5
         await closing
         assert isinstance(await batcher.insert(a_job()), Inserted)

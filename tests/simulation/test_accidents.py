@@ -15,10 +15,10 @@ def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attem
     def scenario(world: World) -> None:
         rng, fatal = world.random, []
         for _ in range(rng.randint(1, 3)):
-            world.start_worker(rng.choice((2, 8, 16)))
+            world.start_worker(concurrency=rng.choice((2, 8, 16)))
         for _ in range(rng.randint(1, 3)):
             culprit = rng.randrange(12)
-            ids = [world.enqueue(rng.choice(kinds), rng.uniform(0.1, 0.8), fatal=each == culprit) for each in range(12)]
+            ids = [world.enqueue(rng.choice(kinds), seconds=rng.uniform(0.1, 0.8), fatal=each == culprit) for each in range(12)]
             fatal.append(ids[culprit])
             world.kernel.sleep(rng.uniform(0, 10))
         world.settle()
@@ -27,7 +27,7 @@ def test_only_the_jobs_that_end_their_workers_fail(kinds: tuple[str, ...], attem
         sound = [row for row in world.app.store.get(list(world.promises.specs)) if row.id not in fatal]
         assert max(row.attempt for row in sound) <= 3, "only the first two losses use an attempt"
 
-    World("crashes", seed, kinds, max_attempts=attempts).check(scenario)
+    World(workload="crashes", seed=seed, kinds=kinds, max_attempts=attempts).check(scenario)
 
 
 @pytest.mark.parametrize("culprit", [False, True])
@@ -39,20 +39,21 @@ def test_a_worker_is_soon_back_at_its_full_rate_after_the_last_crash(culprit: bo
     def scenario(world: World) -> None:
         kernel, runs = world.kernel, world.promises.runs
         ids = [
-            world.enqueue("plain", seconds / 2 if each == 5 else seconds, fatal=culprit and each == 5) for each in range(slots)
+            world.enqueue("plain", seconds=seconds / 2 if each == 5 else seconds, fatal=culprit and each == 5)
+            for each in range(slots)
         ]
-        link = world.start_worker(slots)
+        link = world.start_worker(concurrency=slots)
         for _ in range(0 if culprit else world.random.randint(2, 4)):
             started = len(runs)
             while len(runs) == started:
                 kernel.sleep(1)
             kernel.sleep(1)
             world.kill(link)
-            link = world.start_worker(slots)
+            link = world.start_worker(concurrency=slots)
         while culprit and world.promises.row(ids[5]).state is not State.FAILED:
             kernel.sleep(1)
         for _ in range(7 * slots):
-            world.enqueue("plain", seconds)
+            world.enqueue("plain", seconds=seconds)
         kernel.sleep(4 * seconds)
         started = len(runs)
         kernel.sleep(2 * seconds)
@@ -60,19 +61,19 @@ def test_a_worker_is_soon_back_at_its_full_rate_after_the_last_crash(culprit: bo
         kernel.sleep(8 * seconds)
         world.settle()
 
-    World("crashes", seed, ("plain",), max_attempts=3).check(scenario)
+    World(workload="crashes", seed=seed, kinds=("plain",), max_attempts=3).check(scenario)
 
 
 def test_the_items_that_share_their_last_attempt_survive_one_that_ends_the_worker(seed: int) -> None:
     def scenario(world: World) -> None:
         world.throttled = 4
-        ids = [world.enqueue("few_calls", 0.1, fatal=each == 2) for each in range(5)]
-        world.start_worker(1)
+        ids = [world.enqueue("few_calls", seconds=0.1, fatal=each == 2) for each in range(5)]
+        world.start_worker(concurrency=1)
         world.settle()
         assert [row.id for row in world.app.store.get(ids) if row.state is State.FAILED] == [ids[2]]
         assert world.counts["kills"] == 2
 
-    World("crashes", seed, ("few_calls",), max_attempts=5).check(scenario)
+    World(workload="crashes", seed=seed, kinds=("few_calls",), max_attempts=5).check(scenario)
 
 
 @pytest.mark.parametrize("workers", [1, 3])
@@ -82,14 +83,14 @@ def test_no_job_ends_wrongly_when_the_store_loses_its_last_writes(workers: int, 
     def scenario(world: World) -> None:
         rng = world.random
         for _ in range(workers):
-            world.start_worker(24)
+            world.start_worker(concurrency=24)
         for _ in range(4):
             world.kernel.sleep(rng.uniform(0.1, 1))
             for _ in range(8):
-                world.enqueue(rng.choice(world.kinds), rng.uniform(0, 2))
+                world.enqueue(rng.choice(world.kinds), seconds=rng.uniform(0, 2))
             world.kernel.sleep(rng.choice((0, rng.uniform(0, 1))))
             with world.losing_writes(outage=rng.uniform(0.01, 0.2)):
                 world.kernel.sleep(rng.uniform(0.01, 0.5))
         world.settle()
 
-    World("workflows", seed).check(scenario)
+    World(workload="workflows", seed=seed).check(scenario)

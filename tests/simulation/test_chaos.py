@@ -14,17 +14,17 @@ from simulation.world import WORKLOADS, World, chaos
 
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_promises_hold(workload: str, seed: int) -> None:
-    World(workload, seed).check(chaos)
+    World(workload=workload, seed=seed).check(chaos)
 
 
 def test_a_batch_stays_within_its_rate_after_a_store_error_while_it_is_filled() -> None:
-    World("metered_batches", 186).check(chaos)
+    World(workload="metered_batches", seed=186).check(chaos)
 
 
 @pytest.mark.slow
 def test_a_seed_replays_exactly_in_another_process() -> None:
-    trace = World("mixed", 1).run(chaos).trace
-    program = "from simulation.world import World, chaos; print(*World('mixed', 1).run(chaos).trace, sep='\\n')"
+    trace = World(workload="mixed", seed=1).run(chaos).trace
+    program = "from simulation.world import World, chaos; print(*World(workload='mixed', seed=1).run(chaos).trace, sep='\\n')"
     environment = os.environ | {"PYTHONHASHSEED": "random"}
     replay = subprocess.run(
         [sys.executable, "-c", program],
@@ -35,4 +35,4 @@ def test_a_seed_replays_exactly_in_another_process() -> None:
         check=True,
     )
     assert replay.stdout.splitlines() == trace
-    assert World("mixed", 2).run(chaos).trace != trace
+    assert World(workload="mixed", seed=2).run(chaos).trace != trace

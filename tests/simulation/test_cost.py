@@ -127,7 +127,7 @@ def check_instructions(case: str, counts: Counter[str], jobs: int) -> None:
 
 def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:
     def scenario(site: Site) -> None:
-        site.enqueue(3_000)
+        site.enqueue(jobs=3_000)
         with counting() as counts:
             site.start()
             site.wait_for(3_000)
@@ -161,7 +161,7 @@ def test_a_job_that_arrives_alone_costs_no_more_than_it_did() -> None:
 def test_slots_stay_busy_with_a_distant_store(latency: float) -> None:
     def scenario(site: Site) -> None:
         site.seconds = 0.004
-        site.enqueue(4_000)
+        site.enqueue(jobs=4_000)
         site.start(latency)
         site.wait_for(2_000)
         since = site.kernel.now
@@ -174,7 +174,7 @@ def test_slots_stay_busy_with_a_distant_store(latency: float) -> None:
 def test_slow_jobs_are_not_prefetched_from_a_distant_store() -> None:
     def scenario(site: Site) -> None:
         site.seconds = 2
-        site.enqueue(100)
+        site.enqueue(jobs=100)
         site.start(latency=0.1)
         site.wait_for(40)
         assert len(site.producer.jobs(status="running")) == 8
@@ -185,7 +185,7 @@ def test_slow_jobs_are_not_prefetched_from_a_distant_store() -> None:
 def test_an_urgent_job_overtakes_a_backlog_in_a_distant_store() -> None:
     def scenario(site: Site) -> None:
         site.seconds = 0.004
-        site.enqueue(4_000)
+        site.enqueue(jobs=4_000)
         site.start(latency=0.02)
         site.wait_for(2_000)
         since = site.kernel.now
@@ -199,7 +199,7 @@ def test_an_urgent_job_overtakes_a_backlog_in_a_distant_store() -> None:
 
 def test_jobs_that_start_together_share_the_record_of_their_starts() -> None:
     def scenario(site: Site) -> None:
-        site.enqueue(800, max_attempts=1)
+        site.enqueue(jobs=800, max_attempts=1)
         site.start(max_attempts=1)
         site.wait_for(800)
         assert 100 <= site.calls["record_starts"] <= 400

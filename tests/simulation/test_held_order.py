@@ -30,21 +30,21 @@ def test_new_jobs_wait_for_held_jobs(limit: str, workers: int, seed: int) -> Non
     def scenario(world: World) -> None:
         world.set_weather(Weather(0.001))
         for _ in range(workers):
-            world.start_worker(8)
+            world.start_worker(concurrency=8)
         world.produce(per_second, seconds=1.5, job_seconds=0.05 if limit == "concurrency" else 0.005)
         assert world.app.jobs(status="held")
         world.settle()
         world.promises.check_held_jobs_started_first()
 
-    World("rate", seed, kinds).check(scenario)
+    World(workload="rate", seed=seed, kinds=kinds).check(scenario)
 
 
 def test_the_jobs_that_a_cooldown_held_start_first(seed: int) -> None:
     def scenario(world: World) -> None:
-        world.start_worker(8)
+        world.start_worker(concurrency=8)
         start_cooldown(world.app.store, [Partition("rate of paced")], SECOND // 2, machine_now())
         world.produce(60, seconds=1)  # less than the rate allows
         world.settle()
         world.promises.check_held_jobs_started_first()
 
-    World("rate", seed).check(scenario)
+    World(workload="rate", seed=seed).check(scenario)

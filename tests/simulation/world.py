@@ -193,12 +193,12 @@ class World(logging.Handler):
         """Keep enqueueing jobs of the workload's kinds for this long, at random times."""
         until = self.kernel.now + seconds
         while self.kernel.now < until:
-            self.enqueue(self.random.choice(self.kinds), job_seconds * self.random.uniform(0.5, 1.5))
+            self.enqueue(self.random.choice(self.kinds), seconds=job_seconds * self.random.uniform(0.5, 1.5))
             self.kernel.sleep(self.random.expovariate(per_second))
 
     def enqueue_failing_program(self, seconds: float, exit_status: int) -> str:
         """Enqueue a job whose first run starts a program that exits with this status."""
-        id = self.enqueue("plain", seconds)
+        id = self.enqueue("plain", seconds=seconds)
         self.promises.specs[id] = replace(self.promises.specs[id], exit_status=exit_status)
         return id
 
@@ -577,24 +577,24 @@ def chaos(world: World) -> None:
     def enqueue(jobs: int) -> None:
         for _ in range(jobs):
             seconds = rng.uniform(0, rng.choice((longest, longest, 0.002))) if rng.random() < 0.98 else 1.5 * LEASE
-            world.enqueue(rng.choice(world.kinds), seconds, fails=rng.random() < 0.1)
+            world.enqueue(rng.choice(world.kinds), seconds=seconds, fails=rng.random() < 0.1)
 
     def start_worker() -> None:
         slots = rng.choice((1, 2, 4, 8))
         own = {queue: rng.randint(1, slots) for queue in world.queues[1:] if rng.random() < 0.7}
-        world.start_worker({None: slots, **own}, prefetch=rng.choice((None, None, None, 0, 3)))
+        world.start_worker(concurrency={None: slots, **own}, prefetch=rng.choice((None, None, None, 0, 3)))
 
     if "ranked" not in world.kinds and rng.random() < 0.4:  # a full queue is passed over, whatever its priorities
         world.queues += ["video", "pdf"]
     longest = rng.choice((0.002, 0.05, 0.5))
     world.set_weather(Weather(rng.choice((0.0005, 0.005)), *(rng.choice((0, 0.005, 0.03)) for _ in range(3))))
-    enqueue(40)
+    enqueue(jobs=40)
     for _ in range(rng.randint(2, 3)):
         start_worker()
     for _ in range(8):
         world.kernel.sleep(rng.uniform(0, rng.choice((0.1, 2.0))))
         if "ranked" not in world.kinds:  # a claim may pass a new job for up to a second
-            enqueue(rng.choice((0, 3, 12)))
+            enqueue(jobs=rng.choice((0, 3, 12)))
         world.kernel.sleep(rng.uniform(0, 0.05))
         link = rng.choice(list(world.workers))
         fault = rng.choice(("freeze", "freeze", "cut", "kill", "stop", "cancel"))

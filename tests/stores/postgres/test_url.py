@@ -109,7 +109,7 @@ def test_a_sqlite_memory_url_is_refused_and_the_error_names_the_memory_scheme() 
         ("schema", "x" * 64),
     ],
 )
-def test_an_option_of_the_wrong_type_is_refused_by_name(option: str, value: object) -> None:
+def test_an_invalid_option_is_refused_by_name(option: str, value: object) -> None:
     with pytest.raises(ConfigError, match=rf"^{option}="):
         open_store("postgresql://db/shop", **{option: value})
 

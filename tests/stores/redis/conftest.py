@@ -23,8 +23,8 @@ def server() -> Iterator[RedisServer]:
 
 
 @pytest.fixture
-def keys(server: RedisServer) -> Iterator[Redis]:
-    """What sees the keys themselves; there are none at first."""
+def redis_client(server: RedisServer) -> Iterator[Redis]:
+    """A direct client of the server, which has no keys at first."""
     with server.client() as client:
         client.flushall()
         yield client

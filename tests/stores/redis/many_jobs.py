@@ -41,7 +41,7 @@ LAST = "ffffffff-ffff-7fff-bfff-ffffffffffff"
 
 
 @pytest.fixture
-def store_url(server: RedisServer, keys: Redis) -> str:
+def store_url(server: RedisServer, redis_client: Redis) -> str:
     """Where `store` is."""
     return server.url()
 
@@ -60,8 +60,8 @@ def crowded(store: Store) -> dict[str, JobRow]:
     return {each.id: each for each in everything(store)}
 
 
-def left(keys: Redis) -> set[str]:
-    return set(keys.scan_iter("*", count=1_000))
+def left(redis_client: Redis) -> set[str]:
+    return set(redis_client.scan_iter("*", count=1_000))
 
 
 def kind(number: int, **options: Any) -> NewJob:

@@ -65,7 +65,7 @@ def retry_and_delete(store: Store, jobs: Sequence[str]) -> None:
 
 @pytest.mark.parametrize("remove", [delete_each, delete_all, cancel_and_prune, retry_and_delete])
 def test_removing_the_last_job_leaves_no_job_keys(
-    store: Store, keys: Redis, remove: Callable[[Store, Sequence[str]], None]
+    store: Store, redis_client: Redis, remove: Callable[[Store, Sequence[str]], None]
 ) -> None:
     long = json.dumps([["x" * 5_000], {}])
     store.declare([TaskRow("tests.task", queue="default", priority=0, max_attempts=5)])
@@ -90,20 +90,20 @@ def test_removing_the_last_job_leaves_no_job_keys(
     remove(store, jobs)
     store.leave(worker, now=NOW)
     assert (everything(store), store.counts(), store.queues()) == ([], [], [])
-    assert left(keys) == LASTING
+    assert left(redis_client) == LASTING
 
 
-def test_a_rescued_job_leaves_no_key_once_it_is_deleted(store: Store, keys: Redis) -> None:
+def test_a_rescued_job_leaves_no_key_once_it_is_deleted(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     jobs = [running(store, worker, key=f"k{number}", max_attempts=1 + number % 2).id for number in range(6)]
     store.rescue(100, now=NOW + LEASE)
     assert {each.state for each in store.get(jobs)} == {State.QUEUED, State.FAILED}
     store.change(Transition.DELETE, jobs, now=NOW)
-    assert left(keys) == {"{rota}:version"}
+    assert left(redis_client) == {"{rota}:version"}
 
 
 def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
-    store: Store, keys: Redis, monkeypatch: pytest.MonkeyPatch
+    store: Store, redis_client: Redis, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Pruning falls behind a busy worker if it needs more of the server's turns, or more of its time."""
     monkeypatch.setattr("rota.stores.redis.retention.store._MAINTENANCE_INTERVAL", 3600.0)
@@ -113,17 +113,17 @@ def test_a_thousand_succeeded_jobs_are_pruned_with_a_few_commands(
     claimed = store.claim(claim_request(worker, 1_000), now=NOW + MINUTE)
     store.finish(worker, [Completion(job.id, job.claim, Succeeded()) for job in claimed], None, now=NOW + MINUTE)
     store.prune({State.SUCCEEDED: MINUTE}, 1, now=NOW)  # loads the scripts, and checks for damage
-    keys.config_resetstat()
+    redis_client.config_resetstat()
     assert store.prune({State.SUCCEEDED: 0}, 1_000, now=NOW + 2 * MINUTE) == {State.SUCCEEDED: 1_000}
-    calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in keys.info("commandstats").items()}
+    calls = {name.removeprefix("cmdstat_"): each["calls"] for name, each in redis_client.info("commandstats").items()}
     assert calls["evalsha"] == 1
     assert sum(calls.values()) < 100
     store.leave(worker, now=NOW)
     assert (everything(store), store.counts()) == ([], [])
-    assert left(keys) <= LASTING
+    assert left(redis_client) <= LASTING
 
 
-def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, keys: Redis) -> None:
+def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, redis_client: Redis) -> None:
     worker = join(store)
     jobs = pruned, deleted, discarded, orphaned = [running(store, worker) for _ in range(4)]
     store.save_logs(worker, [LogRow(job.id, claim=1, attempt=1, data="[]") for job in jobs])
@@ -132,28 +132,28 @@ def test_logs_leave_no_keys_even_if_an_earlier_release_deletes_their_job(store, 
         finish(store, worker, job, Succeeded())
     change(store, Transition.DELETE, deleted.id)
     store.prune({State.SUCCEEDED: 0}, 10, NOW + MINUTE)
-    assert keys.scard(*keys.keys("*:logged")) == 1
-    keys.delete(*keys.keys(f"*:job:{orphaned.id.replace('-', '')}"))
-    assert (store.sweep_logs(100), keys.keys("*:log*")) == (1, [])
+    assert redis_client.scard(*redis_client.keys("*:logged")) == 1
+    redis_client.delete(*redis_client.keys(f"*:job:{orphaned.id.replace('-', '')}"))
+    assert (store.sweep_logs(100), redis_client.keys("*:log*")) == (1, [])
 
 
-def test_each_sweep_of_logs_resumes_where_the_last_one_ended(store, keys: Redis) -> None:
+def test_each_sweep_of_logs_resumes_where_the_last_one_ended(store, redis_client: Redis) -> None:
     worker = join(store)
     put(store, *(new() for _ in range(200)))  # Redis scans a set of up to 128 members in one call
     jobs = claim(store, worker, 200)
     store.save_logs(worker, [LogRow(job.id, claim=1, attempt=1, data="[]") for job in jobs])
-    keys.delete(*keys.keys("*:job:*")[:100])
+    redis_client.delete(*redis_client.keys("*:job:*")[:100])
     assert sum(store.sweep_logs(20) for _ in range(30)) == 100
 
 
 @pytest.mark.slow
-def test_values_are_dumped_from_among_more_keys_than_one_scan_reads(store, keys: Redis) -> None:
+def test_values_are_dumped_from_among_more_keys_than_one_scan_reads(store, redis_client: Redis) -> None:
     values = store.key_values()
     names = {str(number) for number in range(30)}
     for name in names:
         values.set(name, b"value", keep=None)
     others = [f"other:{number}" for number in range(3_000)]
-    keys.mset(dict.fromkeys(others, ""))
+    redis_client.mset(dict.fromkeys(others, ""))
     dumped = {name for name, _, _ in values.dump()}
-    keys.delete(*others)
+    redis_client.delete(*others)
     assert dumped == names

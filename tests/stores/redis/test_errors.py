@@ -190,8 +190,8 @@ def test_a_bulk_insert_is_atomic_if_memory_runs_out_meanwhile(server: RedisServe
 def test_a_replica_takes_no_writes(server: RedisServer) -> None:
     with serving(primary=server) as replica, closing(open_store(server.url())) as store:
         store.open()
-        with replica.client() as keys:
-            eventually(lambda: keys.exists("{rota}:version"))
+        with replica.client() as redis_client:
+            eventually(lambda: redis_client.exists("{rota}:version"))
         with closing(open_store(replica.url(password="secret"))) as other:
             with pytest.raises(StoreUnavailable, match=r"is a read-only replica .*: point the URL at the primary"):
                 other.insert([job()])

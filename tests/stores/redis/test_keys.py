@@ -45,32 +45,32 @@ OF_OPERATORS = (
 
 
 @pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
+def store(server: RedisServer, redis_client: Redis) -> Iterator[Store]:
     with closing(open_store(server.url())) as store:
         store.open()
         yield store
 
 
-def names(keys: Redis, pattern: str = ".*") -> set[str]:
+def names(redis_client: Redis, pattern: str = ".*") -> set[str]:
     """The names of keys without their prefix."""
-    found = {key.removeprefix("{rota}:") for key in keys.scan_iter(count=1_000)}
+    found = {key.removeprefix("{rota}:") for key in redis_client.scan_iter(count=1_000)}
     return {name for name in found if re.fullmatch(pattern, name, re.DOTALL)}
 
 
-def check_owners(keys: Redis, store: Store) -> None:
+def check_owners(redis_client: Redis, store: Store) -> None:
     """That each key is one of those that are known, and that its owner is there."""
     jobs = {row.id.replace("-", "") for row in store.find(Filter(), 100_000)}
     workers = {worker.id for worker in store.workers()}
     partitions = {f"{partition.name}\0{partition.key}" for partition in store.partitions()}
     limits = {partition.partition("\0")[0] for partition in partitions}
-    of_jobs = names(keys, "(job|texts|attempts):.*")
+    of_jobs = names(redis_client, "(job|texts|attempts):.*")
     assert {name.partition(":")[2] for name in of_jobs} == jobs
-    assert {name.partition(":")[2] for name in names(keys, "running:.*")} <= workers
-    assert {name.partition(":")[2] for name in names(keys, "room:.*")} == partitions
-    assert {name.partition(":")[2] for name in names(keys, "(looks|opens):.*")} <= limits
+    assert {name.partition(":")[2] for name in names(redis_client, "running:.*")} <= workers
+    assert {name.partition(":")[2] for name in names(redis_client, "room:.*")} == partitions
+    assert {name.partition(":")[2] for name in names(redis_client, "(looks|opens):.*")} <= limits
     of_schedules = {"schedules"} if store.schedules()[1] else set()
-    assert names(keys) - of_jobs - of_schedules == names(
-        keys, f"{OF_STATES}|{OF_LINES}|{OF_LIMITS}|{OF_WORKERS}|{OF_OPERATORS}"
+    assert names(redis_client) - of_jobs - of_schedules == names(
+        redis_client, f"{OF_STATES}|{OF_LINES}|{OF_LIMITS}|{OF_WORKERS}|{OF_OPERATORS}"
     )
 
 
@@ -135,7 +135,7 @@ def dead_workers(store: Store) -> list[str]:
     return [row.id for row in rows]
 
 
-def a_busy_day(app: Rota, store: Store, keys: Redis, go: threading.Event) -> None:
+def a_busy_day(app: Rota, store: Store, redis_client: Redis, go: threading.Event) -> None:
     """Thousands of jobs of every outcome, some of which are cancelled, edited, retried and deleted by hand."""
     app.named("good").enqueue_many([(number,) for number in range(2_000)])
     for name in ("bad", "again", "later", "never"):
@@ -155,7 +155,7 @@ def a_busy_day(app: Rota, store: Store, keys: Redis, go: threading.Event) -> Non
     eventually(lambda: {job.refresh().status for job in waits} == {State.RUNNING}, within=60)
     dead_workers(store)
     app.set_limit("pace", "400/s")
-    eventually(lambda: check_owners(keys, store) or True)  # what is looked at is not of one moment
+    eventually(lambda: check_owners(redis_client, store) or True)  # what is looked at is not of one moment
     app.edit(far[0].id, priority=4, queue="farther")
     waits[0].cancel()
     eventually(lambda: waits[0].refresh().status.final)
@@ -165,7 +165,7 @@ def a_busy_day(app: Rota, store: Store, keys: Redis, go: threading.Event) -> Non
     while store.rescue(500).lost:
         pass
     eventually(lambda: unfinished(app) == {("farther", "scheduled")}, within=60)
-    eventually(lambda: check_owners(keys, store) or True)
+    eventually(lambda: check_owners(redis_client, store) or True)
     app.change_all(Transition.RETRY, Filter((State.FAILED,), task="never"))
     eventually(lambda: unfinished(app) == {("farther", "scheduled")}, within=60)
     app.change_all(Transition.DELETE, Filter((State.FAILED,), task="bad"))
@@ -177,35 +177,35 @@ def unfinished(app: Rota) -> set[tuple[str, str]]:
     return {(count.queue, count.state.value) for count in app.stats().counts if not count.state.final}
 
 
-def test_the_schedules_key_is_deleted_with_the_last_schedule(keys: Redis, store: Store) -> None:
+def test_the_schedules_key_is_deleted_with_the_last_schedule(redis_client: Redis, store: Store) -> None:
     store.put_schedules([(None, DUE)])
-    check_owners(keys, store)
+    check_owners(redis_client, store)
     store.prune({}, limit=1, now=DUE.keep_until + 1)
-    assert names(keys) == {"version"}
+    assert names(redis_client) == {"version"}
 
 
 @pytest.mark.full
 def test_purging_after_a_mixed_workload_leaves_no_keys_of_jobs_workers_or_limits(
-    server: RedisServer, store: Store, keys: Redis
+    server: RedisServer, store: Store, redis_client: Redis
 ) -> None:
     go = threading.Event()
     with Rota(server.url()) as app:
         Tasks(app, go)
         with working(app, concurrency=16):
-            a_busy_day(app, store, keys, go)
-        check_owners(keys, store)
+            a_busy_day(app, store, redis_client, go)
+        check_owners(redis_client, store)
         assert app.workers() == []
-        assert names(keys, OF_WORKERS) == set()
-        assert names(keys, OF_LINES) == set()
+        assert names(redis_client, OF_WORKERS) == set()
+        assert names(redis_client, OF_LINES) == set()
         app.purge(succeeded=0, failed=0, cancelled=0)
-        assert names(keys, OF_STATES + "|(job|texts|attempts):.*") == set()
-        lasting = names(keys, "history:.*") | {"version", "tasks"}
-        assert names(keys) <= names(keys, OF_LIMITS) | lasting  # rate limits remember their last start
+        assert names(redis_client, OF_STATES + "|(job|texts|attempts):.*") == set()
+        lasting = names(redis_client, "history:.*") | {"version", "tasks"}
+        assert names(redis_client) <= names(redis_client, OF_LIMITS) | lasting  # rate limits remember their last start
         app.store.prune({}, limit=1, now=store.health().now + DAY)
-        assert names(keys) == lasting
+        assert names(redis_client) == lasting
 
 
-def test_keys_do_not_accumulate_over_repeated_workloads(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_keys_do_not_accumulate_over_repeated_workloads(server: RedisServer, store: Store, redis_client: Redis) -> None:
     """Other jobs, workers and tenants each day, with what is kept kept."""
     sizes = []
     for day in range(3):
@@ -224,14 +224,20 @@ def test_keys_do_not_accumulate_over_repeated_workloads(server: RedisServer, sto
             store.change(Transition.DELETE, [row.id for row in store.find(Filter((State.QUEUED,)), 1_000)])
             app.purge(succeeded=0, failed=0, cancelled=0)
             app.store.prune({}, limit=1, now=store.health().now + DAY)
-        sizes.append((len(names(keys)), sum(each for each in members(keys).values())))
+        sizes.append((len(names(redis_client)), sum(each for each in members(redis_client).values())))
     assert sizes == [sizes[0]] * 3
 
 
-def members(keys: Redis) -> Mapping[str, int]:
+def members(redis_client: Redis) -> Mapping[str, int]:
     """How much is in the keys that have members."""
-    count = {"hash": keys.hlen, "zset": keys.zcard, "set": keys.scard, "list": keys.llen, "string": keys.strlen}
-    return {key: int(count[keys.type(key)](key)) for key in keys.scan_iter(count=1_000)}
+    count = {
+        "hash": redis_client.hlen,
+        "zset": redis_client.zcard,
+        "set": redis_client.scard,
+        "list": redis_client.llen,
+        "string": redis_client.strlen,
+    }
+    return {key: int(count[redis_client.type(key)](key)) for key in redis_client.scan_iter(count=1_000)}
 
 
 def documented() -> dict[str, int]:
@@ -247,13 +253,13 @@ def documented() -> dict[str, int]:
     ("name", "argument"),
     [("a job of one small argument", 123_456), only_full("a job of one text of 1,000 characters", "x" * 1_000)],
 )
-def test_a_job_weighs_as_many_bytes_as_documented(store: Store, keys: Redis, name: str, argument: object) -> None:
+def test_a_job_weighs_as_many_bytes_as_documented(store: Store, redis_client: Redis, name: str, argument: object) -> None:
     """Within 10 %, because the memory that the server reserves for more keys depends on their number."""
 
     def weight() -> int:
-        return int(keys.info("memory")["used_memory"])
+        return int(redis_client.info("memory")["used_memory"])
 
-    eventually(lambda: keys.info("memory")["lazyfree_pending_objects"] == 0)  # of the test before
+    eventually(lambda: redis_client.info("memory")["lazyfree_pending_objects"] == 0)  # of the test before
     put(store, NewJob(new_id(), task="tasks.send_receipt", queue="default", args="[[],{}]"))
     worker = join(store)
     claim(store, worker)

@@ -39,7 +39,7 @@ SKIP = {"default": ("post",)}
 
 
 @pytest.fixture
-def store_url(server: RedisServer, keys: Redis) -> str:
+def store_url(server: RedisServer, redis_client: Redis) -> str:
     """Where `store` is."""
     return server.url()
 
@@ -97,7 +97,7 @@ def test_a_worker_that_is_removed_during_its_claim_gets_no_job(store: Store) -> 
 
 
 @pytest.mark.slow
-def test_a_claims_cost_does_not_grow_with_the_number_of_held_jobs(store: Store, keys: Redis) -> None:
+def test_a_claims_cost_does_not_grow_with_the_number_of_held_jobs(store: Store, redis_client: Redis) -> None:
     worker = join_worker(store)
 
     def cost(tenant: int, held: int) -> int:
@@ -105,9 +105,11 @@ def test_a_claims_cost_does_not_grow_with_the_number_of_held_jobs(store: Store, 
         assert len(admit_all(store, worker, EACH_TENANT)) == 1
         assert running_and_held(store, "tenant", f"{tenant}") == (1, held)
         put(store, job(arguments={"tenant": -tenant}))
-        keys.config_resetstat()
+        redis_client.config_resetstat()
         assert len(admit(store, worker, EACH_TENANT, slots=1).claimed) == 1
-        return sum(stat["calls"] for name, stat in keys.info("commandstats").items() if not name.startswith("cmdstat_config"))
+        return sum(
+            stat["calls"] for name, stat in redis_client.info("commandstats").items() if not name.startswith("cmdstat_config")
+        )
 
     assert cost(1, MANY) <= cost(tenant=2, held=50)
 
@@ -120,7 +122,7 @@ def hold_all(store: Store, worker: str) -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("held", "tenants"), [(True, 3), (False, 3), (True, MANY)])
-def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, keys: Redis, held: bool, tenants: int) -> None:
+def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, redis_client: Redis, held: bool, tenants: int) -> None:
     worker = join_worker(store)
     put(store, *(job("post", fair=str(number % tenants)) for number in range(MANY)))
     if held:
@@ -135,15 +137,15 @@ def test_a_paused_backlog_takes_no_turn_and_is_read_once(store: Store, keys: Red
         return claimed.fair
 
     assert {run() for _ in range(6)} == set("012")
-    keys.config_resetstat()
+    redis_client.config_resetstat()
     assert sorted(run() for _ in range(9)) == list("000111222")
-    assert keys.info("stats")["keyspace_hits"] < MANY
+    assert redis_client.info("stats")["keyspace_hits"] < MANY
     assert running_and_held(store, "shared") == (0, 15 + MANY * held)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("replaces", [False, True])
-def test_a_job_inserted_among_skipped_jobs_is_claimed_at_once(store: Store, keys: Redis, replaces: bool) -> None:
+def test_a_job_inserted_among_skipped_jobs_is_claimed_at_once(store: Store, redis_client: Redis, replaces: bool) -> None:
     request = ClaimRequest(join_worker(store), ("default",), 5, skip_tasks=SKIP)
     jobs = [job("mail" if number in (MANY // 2, MANY) else "post") for number in range(MANY + 1)]
     middle = jobs.pop(MANY // 2)
@@ -152,12 +154,12 @@ def test_a_job_inserted_among_skipped_jobs_is_claimed_at_once(store: Store, keys
     put(store, middle)
     if replaces:
         change(store, Transition.CANCEL, jobs[MANY // 2].id)
-    keys.config_resetstat()
+    redis_client.config_resetstat()
     assert ids(store.claim(request, NOW)) == [middle.id]
-    assert replaces or keys.info("stats")["keyspace_hits"] < MANY // 2
-    assert keys.keys("*:spans*")
+    assert replaces or redis_client.info("stats")["keyspace_hits"] < MANY // 2
+    assert redis_client.keys("*:spans*")
     store.prune({}, limit=10, now=NOW + 60 * MINUTE)
-    assert not keys.keys("*:spans*")
+    assert not redis_client.keys("*:spans*")
 
 
 @pytest.mark.parametrize("timed", [False, True])
@@ -172,7 +174,7 @@ def test_a_held_job_starts_as_soon_as_the_pause_of_its_task_ends(store: Store, t
     assert len(admit_all(store, worker, SHARED, NOW + SECOND)) == 1
 
 
-def test_a_partition_releases_only_as_many_held_jobs_as_it_has_free_permits(store: Store, keys: Redis) -> None:
+def test_a_partition_releases_only_as_many_held_jobs_as_it_has_free_permits(store: Store, redis_client: Redis) -> None:
     worker = join_worker(store)
     put(store, *(job() for _ in range(MANY)))
     claims = admit_all(store, worker, mail(concurrency=3))
@@ -183,12 +185,12 @@ def test_a_partition_releases_only_as_many_held_jobs_as_it_has_free_permits(stor
     assert running_and_held(store, MAIL) == (3, MANY - 5)
 
 
-def test_a_held_job_whose_key_was_deleted_blocks_no_other(store: Store, keys: Redis) -> None:
+def test_a_held_job_whose_key_was_deleted_blocks_no_other(store: Store, redis_client: Redis) -> None:
     worker = join_worker(store)
     jobs = [job() for _ in range(4)]
     put(store, *jobs)
     [claimed] = admit_all(store, worker, ONE)
-    keys.delete("{rota}:job:" + jobs[1].id.replace("-", ""))
+    redis_client.delete("{rota}:job:" + jobs[1].id.replace("-", ""))
     store.finish(worker, [completion_of(claimed)], now=NOW)
     taken = admit_all(store, worker, ONE) or admit_all(store, worker, ONE, now=NOW + MINUTE)
     assert ids(taken) == [jobs[2].id]
@@ -223,7 +225,7 @@ def test_a_partition_is_pruned_only_once_it_holds_no_jobs(store: Store) -> None:
 
 
 @pytest.mark.slow
-def test_limits_leave_no_keys_once_their_jobs_are_gone(store: Store, keys: Redis) -> None:
+def test_limits_leave_no_keys_once_their_jobs_are_gone(store: Store, redis_client: Redis) -> None:
     worker = join_worker(store, lease=10_000 * MINUTE)
     limits = DeclaredLimits(
         {
@@ -247,6 +249,6 @@ def test_limits_leave_no_keys_once_their_jobs_are_gone(store: Store, keys: Redis
     store.leave(worker, now=NOW)
     store.change(Transition.DELETE, [each.id for each in jobs], now=NOW)
     store.prune({State.SUCCEEDED: 0}, 1_000, now=NOW + 600 * MINUTE)
-    assert set(keys.scan_iter()) == LASTING | {"{rota}:limits"}
+    assert set(redis_client.scan_iter()) == LASTING | {"{rota}:limits"}
     store.set_limit("concurrency of post", None, now=NOW)
-    assert set(keys.scan_iter()) == LASTING
+    assert set(redis_client.scan_iter()) == LASTING

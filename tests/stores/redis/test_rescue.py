@@ -28,7 +28,7 @@ LAST, UNWANTED = 2_400, 700
 
 
 @pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
+def store(server: RedisServer, redis_client: Redis) -> Iterator[Store]:
     with closing(open_store(server.url())) as store:
         store.open()
         yield store
@@ -57,12 +57,14 @@ def states(store: Store) -> dict[State, int]:
     return {count.state: count.jobs for count in store.counts() if count.queue == "gone"}
 
 
-def work_of(keys: Redis) -> tuple[int, int]:
+def work_of(redis_client: Redis) -> tuple[int, int]:
     """How many commands the server ran up to now, those in scripts included, and how many keys and fields these found."""
-    return sum(each["calls"] for each in keys.info("commandstats").values()), keys.info("stats")["keyspace_hits"]
+    return sum(each["calls"] for each in redis_client.info("commandstats").values()), redis_client.info("stats")[
+        "keyspace_hits"
+    ]
 
 
-def test_a_rescue_step_runs_only_a_few_commands_per_job(store: Store, keys: Redis) -> None:
+def test_a_rescue_step_runs_only_a_few_commands_per_job(store: Store, redis_client: Redis) -> None:
     """However many are still to come, and jobs that come in meanwhile are claimed between two steps."""
     wanted = lose(store, MANY)
     other = WorkerRow(
@@ -72,9 +74,9 @@ def test_a_rescue_step_runs_only_a_few_commands_per_job(store: Store, keys: Redi
     most = Counter[str]()
     lost = Counter[State]()
     while sum(lost.values()) < MANY:
-        before = work_of(keys)
+        before = work_of(redis_client)
         rescued = store.rescue(STEP)
-        commands, looks = (after - was for was, after in zip(before, work_of(keys), strict=True))
+        commands, looks = (after - was for was, after in zip(before, work_of(redis_client), strict=True))
         assert 0 < len(rescued.lost) <= STEP
         most |= Counter(commands=commands, looks=looks)
         lost.update(each.state for each in rescued.lost)

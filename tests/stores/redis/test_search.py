@@ -56,7 +56,7 @@ pytestmark = pytest.mark.slow
 __all__ = ["store_url"]  # fixtures
 
 
-def test_every_filter_finds_its_jobs_newest_first_in_a_large_store(store: Store, keys: Redis) -> None:
+def test_every_filter_finds_its_jobs_newest_first_in_a_large_store(store: Store, redis_client: Redis) -> None:
     rows = crowded(store)
     workers = sorted({each.worker for each in rows.values() if each.worker})
     kinds = [(state,) for state in State] + [(), UNFINISHED, tuple(FINAL), (State.SCHEDULED, State.FAILED)]
@@ -69,7 +69,7 @@ def test_every_filter_finds_its_jobs_newest_first_in_a_large_store(store: Store,
                 assert ids(store.find(which, 5_000, LAST)) == expected, which
                 at = len(expected) // 2
                 assert not expected or ids(store.find(which, 40, expected[at])) == expected[at + 1 :][:40], which
-    command_stats = keys.info("commandstats")
+    command_stats = redis_client.info("commandstats")
     assert {"cmdstat_zrevrangebylex", "cmdstat_zscan", "cmdstat_zrange"} <= command_stats.keys()  # all three ways were gone
 
 
@@ -87,7 +87,7 @@ def test_paging_through_a_state_behind_many_newer_jobs_returns_each_job_once(sto
     assert {each.state for each in store.get(paged_ids)} == {State.FAILED}
 
 
-def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_ones(store_url: str, keys: Redis) -> None:
+def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_ones(store_url: str, redis_client: Redis) -> None:
     with Rota(store_url) as app:
         reindex = app.task(lambda: None, name="reindex", key="document", replace=True)
         for _ in range(40):
@@ -97,9 +97,9 @@ def test_the_unfinished_jobs_of_a_key_are_found_without_reading_its_finished_one
         claim(app.store, join(app.store))
         waiting = reindex.enqueue()
         which = Filter(UNFINISHED, task="reindex", key="document")
-        reads = keys.info("stats")["keyspace_hits"]
+        reads = redis_client.info("stats")["keyspace_hits"]
         assert ids(app.store.find(which, 10)) == [waiting.id, started.id]
-        assert keys.info("stats")["keyspace_hits"] - reads < 40
+        assert redis_client.info("stats")["keyspace_hits"] - reads < 40
         assert ids(app.store.find(which, 10, waiting.id)) == [started.id]
 
 
@@ -134,7 +134,7 @@ def test_an_unfinished_job_is_not_missed_while_it_changes_its_state(store: Store
     assert all(seen)
 
 
-def test_the_jobs_of_an_unknown_worker_are_found_and_counted(store: Store, keys: Redis) -> None:
+def test_the_jobs_of_an_unknown_worker_are_found_and_counted(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     claimed = running(store, worker, queue="mail")
     moved = ExportedJob(row(store, claimed.id))
@@ -151,7 +151,7 @@ def test_the_jobs_of_an_unknown_worker_are_found_and_counted(store: Store, keys:
     assert store.unfinished() == [Unfinished("mail", State.RUNNING, worker, 1, NOW)]
     store.leave(worker, now=NOW)
     change(store, Transition.DELETE, claimed.id)
-    assert left(keys) == {"{rota}:version"}
+    assert left(redis_client) == {"{rota}:version"}
 
 
 def test_counts_and_oldest_times_match_the_stored_jobs(store: Store) -> None:
@@ -245,7 +245,9 @@ CALLS: dict[str, Callable[[Store, Sequence[str]], object]] = {
 
 
 @pytest.mark.parametrize("name", CALLS)
-def test_a_call_costs_as_many_commands_among_few_jobs_as_among_many(server: RedisServer, keys: Redis, name: str) -> None:
+def test_a_call_costs_as_many_commands_among_few_jobs_as_among_many(
+    server: RedisServer, redis_client: Redis, name: str
+) -> None:
     costs = []
     for many in (1_100, 2_400):
         with closing(open_store(server.url(prefix=f"of{many}"))) as store:

@@ -36,13 +36,13 @@ LASTING = {"{rota}:version", "{rota}:tasks"}
 
 
 @pytest.fixture
-def store_url(server: RedisServer, keys: Redis) -> str:
+def store_url(server: RedisServer, redis_client: Redis) -> str:
     """Where `store` is."""
     return server.url()
 
 
-def left(keys: Redis) -> set[str]:
-    return set(keys.scan_iter("*", count=1_000))
+def left(redis_client: Redis) -> set[str]:
+    return set(redis_client.scan_iter("*", count=1_000))
 
 
 @pytest.mark.parametrize("outcome", ["succeeded", "failed", "cancelled"])
@@ -58,7 +58,9 @@ def left(keys: Redis) -> set[str]:
     ],
     ids=["plain", "with a key", "with a key while it waits", "with a context", "with long arguments", "with a priority"],
 )
-def test_a_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis, outcome: str, options: dict[str, object]) -> None:
+def test_a_job_that_is_not_kept_leaves_no_key(
+    store: Store, redis_client: Redis, outcome: str, options: dict[str, object]
+) -> None:
     store.declare([TaskRow("tests.task", queue="default", priority=0, max_attempts=5)])
     worker = join(store)
     job = running(store, worker, **options)
@@ -68,48 +70,48 @@ def test_a_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis, outcome
     [again] = claim(store, worker, now=NOW + LEASE)
     assert finish(store, worker, again, OUTCOMES[outcome], keep=False)
     store.leave(worker, now=NOW)
-    assert left(keys) == LASTING
+    assert left(redis_client) == LASTING
 
 
-def test_a_plain_job_that_is_not_kept_leaves_no_key(store: Store, keys: Redis) -> None:
+def test_a_plain_job_that_is_not_kept_leaves_no_key(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     assert finish(store, worker, running(store, worker), OUTCOMES["succeeded"], keep=False)
     store.leave(worker, now=NOW)
-    assert left(keys) == {"{rota}:version"}
+    assert left(redis_client) == {"{rota}:version"}
 
 
-def test_workers_that_are_gone_leave_no_key(store: Store, keys: Redis) -> None:
+def test_workers_that_are_gone_leave_no_key(store: Store, redis_client: Redis) -> None:
     for _ in range(20):
         store.set_idle(join(store), True)
     for worker in store.workers()[:10]:
         store.leave(worker.id, now=NOW)
     store.rescue(100, now=NOW + LEASE)
-    assert left(keys) == {"{rota}:version"}
+    assert left(redis_client) == {"{rota}:version"}
 
 
-def test_keys_of_another_prefix_are_left_alone(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_keys_of_another_prefix_are_left_alone(server: RedisServer, store: Store, redis_client: Redis) -> None:
     with closing(open_store(server.url(prefix="other"))) as other:
         theirs = queued(other)
         mine = queued(store)
         assert other.get([mine]) == store.get([theirs]) == []
         assert ids(claim(other, join(other))) == [theirs]
-    assert {key.partition(":")[0] for key in left(keys)} == {"{rota}", "{other}"}
+    assert {key.partition(":")[0] for key in left(redis_client)} == {"{rota}", "{other}"}
 
 
-def test_scripts_are_reloaded_after_a_script_flush(store: Store, keys: Redis) -> None:
+def test_scripts_are_reloaded_after_a_script_flush(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     first = queued(store)
-    keys.script_flush()
+    redis_client.script_flush()
     assert ids(claim(store, worker)) == [first]
-    keys.script_flush()
+    redis_client.script_flush()
     assert len(put(store, *(new() for _ in range(3_000)))) == 3_000
 
 
-def test_a_channel_gets_its_replies_in_order_after_a_script_flush(store: Store, keys: Redis) -> None:
+def test_a_channel_gets_its_replies_in_order_after_a_script_flush(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     jobs = [queued(store) for _ in range(4)]
     with open_channel(store) as channel:
-        keys.script_flush()
+        redis_client.script_flush()
         for _ in range(channel.ahead):
             channel.post(worker, [], ClaimRequest(worker, ("default",), 1))
         claimed = [next_result(channel).claimed[0] for _ in range(channel.ahead)]
@@ -127,33 +129,33 @@ def test_replies_that_arrive_together_are_read_in_order(store: Store) -> None:
         assert [next_result(channel).claimed[0].id for _ in range(2)] == jobs
 
 
-def test_jobs_whose_keys_were_deleted_block_no_promotion_claim_or_rescue(store: Store, keys: Redis) -> None:
+def test_jobs_whose_keys_were_deleted_block_no_promotion_claim_or_rescue(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     gone, late, there = queued(store), queued(store, delay=5), queued(store)
     for id in (gone, late):
-        keys.delete(f"{{rota}}:job:{id.replace('-', '')}")
+        redis_client.delete(f"{{rota}}:job:{id.replace('-', '')}")
     assert store.promote(10, now=NOW + 5).count == 0
     assert ids(claim(store, worker, limit=1)) == [there]
-    keys.delete(f"{{rota}}:job:{there.replace('-', '')}")
+    redis_client.delete(f"{{rota}}:job:{there.replace('-', '')}")
     assert store.rescue(10, now=NOW + LEASE).lost == []
     assert store.workers() == []
 
 
-def test_a_flushed_store_works_as_an_empty_one(store: Store, keys: Redis) -> None:
+def test_a_flushed_store_works_as_an_empty_one(store: Store, redis_client: Redis) -> None:
     worker = join(store)
     job = running(store, worker)
-    keys.flushall()
+    redis_client.flushall()
     assert not store.heartbeat(worker, [Report(job.id, job.claim)], now=NOW).alive
     assert not finish(store, worker, job, OUTCOMES["succeeded"])
     assert state(store, queued(store)) is State.QUEUED
 
 
-def test_a_newer_layout_is_refused_only_if_it_is_incompatible(server: RedisServer, store: Store, keys: Redis) -> None:
+def test_a_newer_layout_is_refused_only_if_it_is_incompatible(server: RedisServer, store: Store, redis_client: Redis) -> None:
     worker = join(store)
-    keys.hset("{rota}:version", mapping={"version": 99, "needs": 1})
+    redis_client.hset("{rota}:version", mapping={"version": 99, "needs": 1})
     with closing(open_store(server.url())) as other:
         other.open()
-    keys.hset("{rota}:version", "needs", 99)
+    redis_client.hset("{rota}:version", "needs", 99)
     with closing(open_store(server.url())) as other:
         for refused in (other.open, other.migrate, other.pending):
             with pytest.raises(SchemaMismatch, match=r"requires layout version 99, .* supports up to \d; install a newer Rota"):
@@ -163,23 +165,23 @@ def test_a_newer_layout_is_refused_only_if_it_is_incompatible(server: RedisServe
         store.heartbeat(worker, [], now=NOW)
 
 
-def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, keys: Redis) -> None:
+def test_a_missing_store_is_refused_if_migration_is_off(server: RedisServer, redis_client: Redis) -> None:
     with closing(open_store(server.url(), migrate=False)) as store:
         assert not store.exists()
         assert [each.name for each in store.pending()] == ["0001_layout"]
         with pytest.raises(SchemaMismatch, match="run `rota migrate`"):
             store.open()
-        assert left(keys) == set()
+        assert left(redis_client) == set()
         assert store.migrate() == ["0001_layout"]
         assert store.exists()
         store.open()
 
 
-def test_the_printed_schema_is_a_command_that_creates_the_layout(server: RedisServer, keys: Redis) -> None:
+def test_the_printed_schema_is_a_command_that_creates_the_layout(server: RedisServer, redis_client: Redis) -> None:
     with closing(open_store(server.url(), migrate=False)) as store:
         [(_, text)] = store.schema()
         command, key, *fields = text.replace('"', "").split()
-        keys.execute_command(command, key, *fields)
+        redis_client.execute_command(command, key, *fields)
         store.open()
 
 
@@ -234,7 +236,7 @@ def test_a_success_clears_the_reason_of_an_earlier_attempt(store: Store) -> None
     assert (row(store, job.id).reason, row(store, job.id).claim) == (None, 2)
 
 
-def test_no_more_connections_are_open_than_allowed(server: RedisServer, keys: Redis) -> None:
+def test_no_more_connections_are_open_than_allowed(server: RedisServer, redis_client: Redis) -> None:
     before = len(server.clients())
     with closing(open_store(server.url(), max_size=2)) as store, ThreadPoolExecutor(16) as threads:
         list(threads.map(lambda _: put(store, new()), range(500)))
@@ -257,7 +259,7 @@ def test_a_bulk_insert_has_a_longer_timeout_than_a_single_insert(store: Store, m
     assert hurried
 
 
-def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, keys: Redis) -> None:
+def test_a_store_that_is_closed_leaves_no_connection(server: RedisServer, redis_client: Redis) -> None:
     before = server.clients()
     with closing(open_store(server.url())) as store:
         queued(store)

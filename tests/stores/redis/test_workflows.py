@@ -12,15 +12,15 @@ from rota.testing.contract.helpers import NOW, change, finish, join, new, queued
 
 
 @pytest.fixture
-def store(server, keys):
+def store(server, redis_client):
     with closing(open_store(server.url())) as store:
         yield store
 
 
-def test_a_parent_whose_key_was_deleted_does_not_leave_its_followers_waiting(store, keys):
+def test_a_parent_whose_key_was_deleted_does_not_leave_its_followers_waiting(store, redis_client):
     parent = queued(store, sequence="s")
     follower, successor = queued(store, after=after(parent)), queued(store, sequence="s")
-    keys.delete(f"{{rota}}:job:{compact_id(parent)}")
+    redis_client.delete(f"{{rota}}:job:{compact_id(parent)}")
     settle(store)
     assert row(store, follower).reason == f"dependency {parent} was cancelled: deleted"
     assert state(store, successor) is State.QUEUED
@@ -38,7 +38,7 @@ def test_children_beyond_one_script_are_added_once(store):
     assert sum(count.jobs for count in store.counts()) == 2_001
 
 
-def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
+def test_no_key_of_a_workflow_outlives_its_jobs(store, redis_client):
     worker = join(store)
     job, _ = parked(store, worker, 2)
     queued(store, after=after(job.id), sequence="s")
@@ -46,18 +46,18 @@ def test_no_key_of_a_workflow_outlives_its_jobs(store, keys):
     run_all(store, worker)
     store.prune({State.SUCCEEDED: 0}, 100, NOW + 1)
     assert [
-        key for key in keys.scan_iter() if any(word in key for word in ("link", "follow", "await", "sequence", "kept"))
+        key for key in redis_client.scan_iter() if any(word in key for word in ("link", "follow", "await", "sequence", "kept"))
     ] == []
 
 
-def test_followers_share_a_large_result(store, keys):
+def test_followers_share_a_large_result(store, redis_client):
     worker = join(store)
     parent = running(store, worker)
     result = f'"{"x" * 100_000}"'
     followers = [queued(store, after=after(parent.id, output=True)) for _ in range(10)]
     finish(store, worker, parent, Succeeded(result), keep=False)
     assert {store.links(id, 1)[0].result for id in followers} == {result}
-    copies = sum(keys.memory_usage(key, samples=0) for key in keys.scan_iter()) // len(result)
+    copies = sum(redis_client.memory_usage(key, samples=0) for key in redis_client.scan_iter()) // len(result)
     assert copies < 10
     store.change(Transition.DELETE, followers, NOW)
-    assert list(keys.scan_iter("*kept*")) == []
+    assert list(redis_client.scan_iter("*kept*")) == []

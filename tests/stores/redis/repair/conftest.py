@@ -16,7 +16,7 @@ from support.redis_servers import RedisServer
 
 
 @pytest.fixture
-def store(server: RedisServer, keys: Redis) -> Iterator[Store]:
+def store(server: RedisServer, redis_client: Redis) -> Iterator[Store]:
     with closing(open_store(server.url())) as store:
         store.open()
         yield store

@@ -37,32 +37,32 @@ def damage_warnings(store: Store) -> list[str]:
     return [warning for warning in store.health().warnings if "keys of this store were deleted" in warning]
 
 
-def numbers(store: Store) -> dict[tuple[str, str, str], int]:
-    """What is counted."""
+def job_counts(store: Store) -> dict[tuple[str, str, str], int]:
+    """Return the store's counters of jobs, by queue, task and state."""
     return {(count.queue, count.task, count.state.value): count.jobs for count in store.counts()}
 
 
 def found(store: Store) -> dict[tuple[str, str, str], int]:
-    """The same from all jobs there are."""
+    """Return what `job_counts` should return, by counting the jobs themselves."""
     return dict(Counter((row.queue, row.task, row.state.value) for row in store.find(Filter(), 100_000)))
 
 
 def everything(server: RedisServer) -> dict[bytes, object]:
     """All keys with what is in them, but for moments that depend on when partitions are to be looked at."""
-    with server.client(decode_responses=False) as keys:
+    with server.client(decode_responses=False) as redis_client:
         kinds: dict[bytes, Callable[[bytes], object]] = {
-            b"string": keys.get,
-            b"hash": keys.hgetall,
-            b"set": keys.smembers,
-            b"zset": lambda key: keys.zrange(key, 0, -1, withscores=b":looks:" not in key),
-            b"list": lambda key: keys.lrange(key, 0, -1),
+            b"string": redis_client.get,
+            b"hash": redis_client.hgetall,
+            b"set": redis_client.smembers,
+            b"zset": lambda key: redis_client.zrange(key, 0, -1, withscores=b":looks:" not in key),
+            b"list": lambda key: redis_client.lrange(key, 0, -1),
         }
-        there = [key for key in keys.scan_iter(count=1_000) if not key.endswith(b":damage")]
-        return {key: kinds[keys.type(key)](key) for key in there}
+        there = [key for key in redis_client.scan_iter(count=1_000) if not key.endswith(b":damage")]
+        return {key: kinds[redis_client.type(key)](key) for key in there}
 
 
-def mixed(store: Store) -> str:
-    """Jobs in every state, of two queues and tasks, with keys, long arguments and limits; the worker that runs some of them."""
+def add_jobs_in_every_state(store: Store) -> str:
+    """Add jobs of two queues and tasks, with keys, long arguments and limits. Return the worker that runs some of them."""
     worker = join_worker(store, "mail", "post", lease=100 * MINUTE)
     for outcome in ("succeeded", "failed", "cancelled"):
         for number in range(3):
