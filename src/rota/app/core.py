@@ -65,7 +65,7 @@ class Core:
         self._app = app
         self.settings = settings
         self.task_defaults = task_defaults
-        self.load_propagator = lambda: propagator
+        self.load_propagator: Callable[[], ContextPropagator | None] = lambda: propagator
         """Returns the value of `propagator`. A framework that imports its context variables late replaces it."""
         self.lazy_store = lazy_store
         """The app's store, opened on first use."""

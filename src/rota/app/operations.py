@@ -199,40 +199,40 @@ class Operations:
         []
         """
         self._core.client.refuse_tenant()
-        return admin.workers.steer(self, WorkerRequest.QUIET, name, wait, timeout)
+        return admin.workers.steer(self._core.client.app, WorkerRequest.QUIET, name, wait, timeout)
 
     def resume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Ask quiet workers to claim jobs again, like `quiet_workers`. `wait` waits until they do."""
         self._core.client.refuse_tenant()
-        return admin.workers.steer(self, WorkerRequest.RESUME, name, wait, timeout)
+        return admin.workers.steer(self._core.client.app, WorkerRequest.RESUME, name, wait, timeout)
 
     def stop_workers(self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None) -> list[WorkerRow]:
         """Ask workers to shut down as on SIGTERM, like `quiet_workers`. `wait` waits until they have left the store."""
         self._core.client.refuse_tenant()
-        return admin.workers.steer(self, WorkerRequest.STOP, name, wait, timeout)
+        return admin.workers.steer(self._core.client.app, WorkerRequest.STOP, name, wait, timeout)
 
     async def aquiet_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `quiet_workers`."""
         await self._in_thread(self._core.client.refuse_tenant)
-        return await admin.workers.asteer(self, WorkerRequest.QUIET, name, wait, timeout)
+        return await admin.workers.asteer(self._core.client.app, WorkerRequest.QUIET, name, wait, timeout)
 
     async def aresume_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `resume_workers`."""
         await self._in_thread(self._core.client.refuse_tenant)
-        return await admin.workers.asteer(self, WorkerRequest.RESUME, name, wait, timeout)
+        return await admin.workers.asteer(self._core.client.app, WorkerRequest.RESUME, name, wait, timeout)
 
     async def astop_workers(
         self, name: str, *, wait: bool = False, timeout: float | timedelta | str | None = None
     ) -> list[WorkerRow]:
         """Async variant of `stop_workers`."""
         await self._in_thread(self._core.client.refuse_tenant)
-        return await admin.workers.asteer(self, WorkerRequest.STOP, name, wait, timeout)
+        return await admin.workers.asteer(self._core.client.app, WorkerRequest.STOP, name, wait, timeout)
 
     def explain(self, id: str | UUID) -> admin.Explanation:
         """Explain why a job is waiting, where it runs, or how it ended; see `Job.explain`. Raises `JobNotFound`."""

@@ -80,8 +80,8 @@ class EagerWorkflows:
     def first_links(self, job: str, names: Sequence[str]) -> list[Link]:
         return [link for name in names for link in self.links(job, 1, name, (name, 0))]
 
-    def small_links(self, job: str, positions: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
-        wanted = set(positions)
+    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+        wanted = set(places)
         links = (link for link in self._links.get(job, ()) if (link.name, link.n) in wanted)
         return [link for link in links if len((link.result or "").encode()) <= max_bytes]
 

@@ -66,7 +66,7 @@ class Terminated(SystemExit):
 
 def _forwarded_progress() -> Any:
     """Return a property that wraps the slot `Attempt.progress`, and sends each report to the worker."""
-    slot: Any = Attempt.progress
+    slot = vars(Attempt)["progress"]
 
     def set_and_send(attempt: _ForwardingAttempt, progress: str | None) -> None:
         slot.__set__(attempt, progress)

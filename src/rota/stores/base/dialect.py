@@ -131,7 +131,7 @@ class Dialect(Protocol):
     system: str
     """`postgresql` or `sqlite`."""
 
-    location: str
+    place: str
     """The store's location, for messages."""
 
     @property

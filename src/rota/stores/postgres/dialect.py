@@ -38,7 +38,7 @@ class PostgresDialect:
     def __init__(
         self,
         queries: QueryCatalog,
-        location: str,
+        place: str,
         read: Callable[[str, Params], list[Row]],
         address: Address | None = None,
         opened: Once | None = None,
@@ -50,7 +50,7 @@ class PostgresDialect:
         self._opened = opened or Once()
         self._queries = queries
         # The store's location, for messages.
-        self.location = location
+        self.place = place
         # Runs a query on one of the store's own connections.
         self._read = read
         self._templates: dict[str, Template] = {}
@@ -99,7 +99,7 @@ class PostgresDialect:
             # A mismatch is not final, because a restart of the server makes `home` out of date. After `Unverified`, Rota calls
             # `learn` and checks once more.
             if self.home is None or not same_database(identity, self.home):
-                home_text = self.location if self.home is None else describe(self.home)
+                home_text = self.place if self.home is None else describe(self.home)
                 raise Unverified(
                     f"the connection leads to {describe(identity)}, but the store is in {home_text}: pass a connection to the "
                     "store's own database, or make the call without one after your commit"
@@ -172,7 +172,7 @@ class PostgresDialect:
                     f"your connection to Postgres does not work ({driver}): check that it is open and not in use elsewhere"
                 )
             case _:
-                return translate(driver, self.location)
+                return translate(driver, self.place)
 
     def _identity(self) -> Queries[list[Row]]:
         return (yield "server_identity", self._identity_params())

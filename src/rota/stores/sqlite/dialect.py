@@ -32,8 +32,8 @@ class SqliteDialect:
 
     system = "sqlite"
 
-    def __init__(self, location: str, files: Callable[[], list[Row]]) -> None:
-        self.location = location
+    def __init__(self, place: str, files: Callable[[], list[Row]]) -> None:
+        self.place = place
         """The store's path, for messages."""
         self.home: str | None = None
         """The store's path as SQLite reports it, or `None` until `learn` has run."""
@@ -113,25 +113,25 @@ class SqliteDialect:
         name = getattr(driver, "sqlite_errorname", "")
         if name == "SQLITE_BUSY_SNAPSHOT":
             return StoreUnavailable(
-                f"the SQLite file {self.location} has changed since your transaction first read it, so the transaction cannot "
+                f"the SQLite file {self.place} has changed since your transaction first read it, so the transaction cannot "
                 "write: roll it back and run it again, and start writing transactions with `begin immediate`"
             )
         if name.startswith(("SQLITE_BUSY", "SQLITE_LOCKED")):
             return StoreUnavailable(
-                f"the SQLite file {self.location} is locked by another transaction, for longer than your connection's timeout: "
+                f"the SQLite file {self.place} is locked by another transaction, for longer than your connection's timeout: "
                 "raise that, or find the transaction that stays open"
             )
         if name.startswith("SQLITE_READONLY") and name != "SQLITE_READONLY_DBMOVED":
             return StoreUnavailable(
-                f"your connection to the SQLite file {self.location} is read-only ({driver}): open it without mode=ro and "
+                f"your connection to the SQLite file {self.place} is read-only ({driver}): open it without mode=ro and "
                 "query_only, or check the permissions of the file and its directory"
             )
         if not name and isinstance(driver, sqlite3.ProgrammingError):  # raised by the driver, not by SQLite
             return StoreUnavailable(
-                f"your connection to the SQLite file {self.location} does not work ({driver}): check that it is open and used "
+                f"your connection to the SQLite file {self.place} does not work ({driver}): check that it is open and used "
                 "in the thread that it belongs to"
             )
-        return translate(driver, Path(self.location), 0)
+        return translate(driver, Path(self.place), 0)
 
 
 def _main_file(files: Sequence[Row]) -> str:

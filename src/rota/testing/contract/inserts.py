@@ -151,7 +151,7 @@ class Inserting:
         except NotSupported:
             return
         assert dialect.system
-        assert dialect.location
+        assert dialect.place
         [statement] = dialect.statements("holder", {"task": "t", "key": "k"})
         assert sorted(statement.named()[1].items()) == [("key", "k"), ("task", "t")]
 

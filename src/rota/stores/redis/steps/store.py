@@ -29,12 +29,12 @@ class RedisSteps(RedisFeature):
     def steps(self, job: str) -> list[Link]:
         return workflows.steps(self._ready(), job)
 
-    def small_links(self, job: str, positions: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
         links: list[Link] = []
-        while positions:
-            [examined], found = _small_links(self._ready().run("small_links", compact_id(job), positions, max_bytes))
-            links += workflows.found_links(job, positions, found)
-            positions = positions[examined:]
+        while places:
+            [examined], found = _small_links(self._ready().run("small_links", compact_id(job), places, max_bytes))
+            links += workflows.found_links(job, places, found)
+            places = places[examined:]
         return links
 
     def save_step(

@@ -24,8 +24,8 @@ class SqlSteps(SqlFeature):
     def steps(self, job: str) -> list[Link]:
         return SqlReader(self._database).steps(job)
 
-    def small_links(self, job: str, positions: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
-        params = {"job_id": job, "positions": msgspec.json.encode(positions).decode(), "max_bytes": max_bytes}
+    def small_links(self, job: str, places: Sequence[tuple[str, int]], max_bytes: int) -> list[Link]:
+        params = {"job_id": job, "positions": msgspec.json.encode(places).decode(), "max_bytes": max_bytes}
         return list(map(save.link, self._database.read("small_links", params)))
 
     def save_step(
