@@ -102,7 +102,7 @@ def test_a_selected_job_that_has_run_again_is_not_retried(app, clock):
     clock.forward(1)
     job.retry()
     app.drain()
-    assert "1 job spared" in text(submit(client, page, action="retry"))
+    assert "Nothing was changed" in text(submit(client, page, action="retry"))
     assert states(job) == ["failed"]
 
 

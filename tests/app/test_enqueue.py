@@ -97,7 +97,7 @@ def test_a_declaration_made_later_is_seen_by_the_next_job(app: Rota) -> None:
 
 async def _declare_elsewhere(app: Rota) -> None:
     other = Rota("memory://")
-    other._lazy_store._store = app.store.clone()
+    other._core.lazy_store._store = app.store.clone()
     other.task(name="ship", queue="goods")(print)
     await other.adeclare()
     await other.aclose()

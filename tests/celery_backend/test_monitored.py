@@ -73,8 +73,8 @@ signals.before_task_publish.connect(lambda headers, **_: sent.append(headers), w
 def run(name, late):
     "Return the due time of a run that the scheduler enqueues late, and the times in its messages."
     sent.clear()
-    due, job = int(time.time()) - late, jobs._schedule_registry.entries["rota.celery.beat", name].job
-    jobs._schedule_registry.on_run(scheduled_job(job, name, due * 10**6))
+    due, job = int(time.time()) - late, jobs._core.schedule_registry.entries["rota.celery.beat", name].job
+    jobs._core.schedule_registry.on_run(scheduled_job(job, name, due * 10**6))
     return due, [[each[key] and datetime.fromisoformat(each[key]).timestamp() for key in ("eta", "expires")] for each in sent]
 
 due, [[_, expires]] = run("often", 40)

@@ -172,7 +172,7 @@ def test_a_stored_lasting_key_refuses_an_edit_after_a_deploy_has_removed_key_unt
     job = cancelled(memory.named("bill").using(key="order:7", key_until="1h").enqueue(tenant="acme", order=7))
     billing(memory)
     assert "enqueue a new job instead" in text(edit(client_of(memory), job, order="8"))
-    assert job.refresh().kwargs["order"] == 7
+    assert job.refresh().row.key == "order:7"
 
 
 @pytest.mark.parametrize("options", [{"key_until": "1h"}, {"replace": True}])

@@ -201,7 +201,7 @@ def test_a_variable_that_the_worker_does_not_declare_is_ignored(store_url: str) 
         for declared in ([request], []):
             with Rota(store_url if store_url != "memory://" else "memory://", context=declared) as other:
                 if store_url == "memory://":
-                    other._lazy_store._store = app.store.clone()
+                    other._core.lazy_store._store = app.store.clone()
                 seen = seen_by(other)
                 with setting(tenant="mine", request="mine"):
                     assert str(other.run_one()) == "ran plain"

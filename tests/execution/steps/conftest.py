@@ -9,7 +9,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.steps.errors import Errors
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
-from rota.execution.steps.run import Call, Run
+from rota.execution.steps.run import Run, StepCall
 from rota.model import ClaimRequest
 from rota.rules.steps.replay import read_replay_state
 from rota.testing.contract.helpers import join
@@ -38,7 +38,7 @@ class Parts:
 
     def call(self, step, flow=None, outer=None):
         """Return a call that has arrived. By default, it is made in an asyncio task of its own."""
-        call = Call(step, outer, blocking=False, flow=flow or object())
+        call = StepCall(step, outer, blocking=False, flow=flow or object())
         self.replay.arrive(call, step if step in self.journal.saved else None)
         return call
 

@@ -10,7 +10,7 @@ import pytest
 from rota._utils.clock import SECOND
 from rota.errors import StoreUnavailable
 from rota.execution.steps.branches import Branches
-from rota.execution.steps.run import Call
+from rota.execution.steps.run import StepCall
 from rota.model.control import Halt, Suspend
 
 HOUR = 3600
@@ -88,7 +88,7 @@ class Job:
         return self.stopwatch.seconds - began
 
     def end(self, *, has_failed):
-        return self.start(self.branches.end(Call("", None, blocking=True), has_failed=has_failed))
+        return self.start(self.branches.end(StepCall("", None, blocking=True), has_failed=has_failed))
 
     @property
     def warnings(self):

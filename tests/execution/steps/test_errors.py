@@ -10,7 +10,7 @@ from msgspec.structs import replace
 
 from rota import current_job
 from rota.execution.attempt import CANCELLED, SHUTDOWN, TIMED_OUT, Attempt
-from rota.execution.steps.run import Call
+from rota.execution.steps.run import StepCall
 from rota.rules.steps.replay import ended
 from rota.tasks.current_job import attempt_of
 
@@ -24,7 +24,7 @@ def decline() -> None:
 
 
 def call_by(flow):
-    return Call("next", None, blocking=False, flow=flow)
+    return StepCall("next", None, blocking=False, flow=flow)
 
 
 @pytest.mark.parametrize(

@@ -15,7 +15,7 @@ from rota._utils.threads import run_to_end
 from rota.codec import Signature
 from rota.execution.attempt import Attempt
 from rota.execution.steps import past_waits
-from rota.execution.steps.run import Call
+from rota.execution.steps.run import StepCall
 from rota.model import Snoozed, State
 from rota.testing.contract.helpers import claim, finish, new
 
@@ -206,7 +206,7 @@ def test_a_past_gather_whose_job_is_unfinished_is_polled(memory, parts):
     replay = parts()
     replay.journal.saved |= {"parts": '{"jobs":1}', "later": "null"}
     assert memory.store.save_step(*replay.run.claim, "parts", '{"jobs":1}', [new()])
-    call = Call("parts", None, blocking=True, stored="parts")
+    call = StepCall("parts", None, blocking=True, stored="parts")
     assert run_to_end(past_waits.PastWaits(replay.run, replay.journal).take(call)) is None
 
 

@@ -104,4 +104,4 @@ def test_an_edit_cannot_move_a_job_out_of_its_declared_sequence(app, deliver, st
     with pytest.raises(MoveRefused, match="another sequence"):
         edited_job(app, row, app._core.redactor(), {"endpoint": "b"})
     with Rota(store_url) as operator, pytest.raises(MoveRefused, match="needs the task's code"):
-        edited_job(operator, row, operator._redactor(), {"endpoint": "b"})
+        edited_job(operator, row, operator._core.redactor(), {"endpoint": "b"})

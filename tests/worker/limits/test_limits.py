@@ -313,7 +313,7 @@ def test_a_faster_rate_applies_at_once_to_jobs_that_the_slower_rate_held(app: Ro
         more = call.enqueue_many([()] * 3)
         eventually(lambda: app.stats().states[State.HELD] == 3)
     later = Rota("memory://")
-    later._lazy_store._store = app.store  # the same app, deployed with a faster rate
+    later._core.lazy_store._store = app.store  # the same app, deployed with a faster rate
 
     @later.task(name="call", rate="100/s")
     def faster() -> None: ...
@@ -348,7 +348,7 @@ def test_the_permit_of_a_dead_workers_job_is_freed_when_its_lease_expires(app: R
 def test_a_drain_runs_what_a_shared_rate_held_once_their_task_has_left_it(app: Rota) -> None:
     rate = Limit("1/h", name="api")
     later = Rota("memory://")
-    later._lazy_store._store = app.store
+    later._core.lazy_store._store = app.store
     later.task(lambda: None, name="stays", rate=rate), later.task(lambda: None, name="leaves")
     jobs = app.task(lambda: None, name="leaves", rate=rate).enqueue_many([()] * 3)
     assert (len(app.drain()), len(later.drain())) == (1, 2)
@@ -369,7 +369,7 @@ def test_held_jobs_run_once_no_code_declares_their_limit(app: Rota, store_url: s
     assert len(app.store.admit(ClaimRequest(holder.id, ("default",), limit=2, slots=2), app._core.limit_registry).claimed) == 1
     assert second.refresh().status is State.HELD
     later = Rota("memory://")
-    later._lazy_store._store = app.store  # the same app, deployed without the limit
+    later._core.lazy_store._store = app.store  # the same app, deployed without the limit
 
     @later.task(name="narrow")
     def wide() -> None: ...

@@ -7,15 +7,20 @@ import logging
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
+from rota._utils.lazy_modules import LazyModule
 from rota.errors import ConfigError
-from rota.execution.isolation import task_defaults
 from rota.tasks.app_protocol import App
 from rota.tasks.hooks.registry import OBSERVERS, WRAP_JOBS
 from rota.tasks.task import Task
+
+if TYPE_CHECKING:
+    from rota.execution.isolation import task_defaults
+else:
+    task_defaults = LazyModule("rota.execution.isolation.task_defaults")
 
 log = logging.getLogger("rota")
 
