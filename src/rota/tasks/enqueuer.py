@@ -16,7 +16,6 @@ from rota.stores.lazy import LazyStore
 from rota.tasks.dependencies.parents import Parent
 from rota.tasks.hooks.registry import AnyHook, Hooks, When
 from rota.tasks.job import Job
-from rota.tasks.propagation import ContextPropagator
 from rota.tasks.resources.runtime import Runtime
 from rota.tasks.steps.methods import StepScope
 
@@ -41,7 +40,7 @@ class TaskCore(Protocol):
     @property
     def runtime(self) -> Runtime: ...
     @property
-    def propagator(self) -> ContextPropagator | None: ...
+    def propagator(self) -> Any: ...  # pyright matches no `cached_property` with another type
     def redactor(self) -> Any: ...
 
 

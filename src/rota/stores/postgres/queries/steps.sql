@@ -9,4 +9,4 @@ select 1 where pg_current_xact_id_if_assigned() is not null
 select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint
 
 -- fragment: listed_positions
-select position ->> 0, (position ->> 1)::integer from jsonb_array_elements(:positions) as position
+select listed ->> 0, (listed ->> 1)::integer from jsonb_array_elements(:positions) as listed
