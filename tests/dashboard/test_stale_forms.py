@@ -185,3 +185,13 @@ def test_a_retry_names_the_cause_of_each_job_that_it_left(memory):
     gone.delete()
     causes = "1 job not retried: an unfinished job has the same unique key. 1 job had changed state or no longer existed."
     assert f"Retried 0 of 2 jobs. {causes}" in text(submit(client, page))
+
+
+def test_a_refused_override_keeps_a_colleagues_value_in_the_field_that_was_left_alone(memory):
+    memory.task(name="call", rate=Limit("5/s", name="api"))(lambda: None)
+    client = client_of(memory)
+    [fields] = [each for path, each in forms_of(client.get("/limits")) if path == "/limits/override"]
+    memory.set_limit("api", "1/m")
+    refused = post(client, "/limits/override", fields | {"size": "5/s", "burst": "3"})
+    shown = {each["name"]: each["value"] for tag, each in elements(refused) if tag == "input" and "value" in each}
+    assert (shown["size"], shown["burst"]) == ("1/m", "3")

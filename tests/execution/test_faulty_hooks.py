@@ -181,6 +181,23 @@ def test_an_around_hook_does_not_repeat_a_task_that_runs_at_most_once(memory: Ro
     assert job.refresh().status == "failed"
 
 
+def test_an_around_hooks_decision_fails_only_the_bad_item_of_a_batch(memory: Rota) -> None:
+    @memory.around
+    def give_up(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except ZeroDivisionError:
+            raise Abandon("bad input") from None
+
+    @memory.batch(name="invert", size=4, wait=0, retry="0s")
+    def invert(numbers: list[int]) -> None:
+        sum(1 / number for number in numbers)
+
+    jobs = [invert.enqueue(number) for number in (1, 0, 2, 3)]
+    memory.drain()
+    assert [job.refresh().reason or job.status for job in jobs] == ["succeeded", "bad input", "succeeded", "succeeded"]
+
+
 def test_ctrl_c_in_a_hook_reaches_the_caller_and_uses_no_attempt(memory: Rota) -> None:
     @memory.on_start
     def start(job: CurrentJob) -> None:

@@ -319,7 +319,8 @@ def test_compose_refuses_the_names_and_types_of_attachments_that_hold_a_line_bre
 @pytest.mark.parametrize(
     ("attachment", "words"),
     [
-        (("Invoice.pdf", "files/a81f.pdf"), "application/pdf.* not text.*read_bytes"),
+        (("Invoice.pdf", "files/a81f.pdf"), "application/pdf.* is text.*read_bytes"),
+        (("main.c", "int x;"), "is text.*text.encode"),  # on every host, whichever types it knows
         (("notes.txt", Path("a81f.txt")), "content is a .*Path.*read_bytes"),
         (("Invoice.pdf", b"%PDF", "pdf"), "such as application/pdf"),
     ],

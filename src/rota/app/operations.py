@@ -680,9 +680,8 @@ class Operations:
 
         The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. A task's
         own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
-        steps. That takes a few seconds per 100,000 jobs. Raises `ConfigError` inside a transaction of the caller.
+        steps. That takes a few seconds per 100,000 jobs.
         """
-        writes.refuse_in_transaction(self._core.client, "purge")
         periods, own = admin.retention.periods(
             self._core.admin_store, self._core.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
         )

@@ -1,6 +1,7 @@
-"""Makes the app's writes other than those to jobs follow the caller's transaction, or refuses them in it.
+"""Makes overrides of limits and releases of keys follow the caller's transaction.
 
 Pauses and requests to workers are made at once instead, because a caller may surround its transaction's work with them.
+So are `purge` and `declare`, which do not depend on the caller's data.
 """
 
 from __future__ import annotations
@@ -12,14 +13,12 @@ from typing import Any, cast
 from rota._utils.clock import Micros
 from rota.app import changes
 from rota.app.client_protocol import ClientProtocol
-from rota.errors import ConfigError
 from rota.model.lasting_keys import LastingKey
 from rota.model.limits import KeySize
 from rota.rules.limits.sizes import Size
 from rota.stores.base import Store
 from rota.stores.transactions import any_adapter
-from rota.stores.transactions.adapter import Activity, TwoWayAdapter
-from rota.stores.transactions.deferred import DeferredCall, after_commit_of
+from rota.stores.transactions.deferred import DeferredCall
 
 
 def store_in_transaction(client: ClientProtocol, connection: object, method: str) -> Store:
@@ -30,45 +29,6 @@ def store_in_transaction(client: ClientProtocol, connection: object, method: str
     if (joined := changes.joined_store(client, connection, (), what=method)) is not None:
         return joined
     return cast(Store, _AfterCommit(client, connection, method))
-
-
-def after_commit_or_refuse(client: ClientProtocol, method: str, write: Callable[[], None]) -> None:
-    """Make a write that cannot join a transaction. In one, it waits for the commit if it can, and is refused otherwise."""
-    connection = _open_connection(client)
-    if connection is None:
-        write()
-    elif after_commit_of(any_adapter(connection)) is None:
-        raise _refusal(method, connection)
-    else:
-        _defer(client, connection, method, write)
-
-
-def refuse_in_transaction(client: ClientProtocol, method: str) -> None:
-    """Raise `ConfigError` if the caller has a transaction, whose rollback would not undo this method."""
-    if (connection := _open_connection(client)) is not None:
-        raise _refusal(method, connection)
-
-
-def _open_connection(client: ClientProtocol) -> object:
-    """Return the connection of the caller's transaction, or `None` if there is none or it may surround a whole test."""
-    connection = client.joined_connection(None)
-    if connection is None or client.test_transactions is not None:
-        return None
-    adapter = any_adapter(connection)
-    if after_commit_of(adapter) is not None and adapter.activity() is Activity.NONE:
-        return None
-    return connection
-
-
-def _refusal(method: str, connection: object) -> ConfigError:
-    adapter = any_adapter(connection)
-    if isinstance(adapter, TwoWayAdapter):
-        remedy = "before you open the transaction, or in another job"
-    elif after_commit_of(adapter) is not None:
-        remedy = "in transaction.on_commit(…)"
-    else:
-        remedy = "after your commit, outside app.within()"
-    return ConfigError(f"{method} cannot join the open transaction, so a rollback would not undo it: make the call {remedy}")
 
 
 def _defer(client: ClientProtocol, connection: object, method: str, write: Callable[[], object]) -> None:

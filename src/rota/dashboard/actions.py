@@ -7,7 +7,7 @@ nothing is changed. The reply shows the current state, and has the form again wi
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass
 
@@ -36,9 +36,9 @@ class StalePage(Exception):
         self.subjects = subjects
 
 
-def refusal(page: Page) -> Response:
-    """Show a refused form that has no page of its own."""
-    return page.render("refused.html", live=False, back=None, others=None)
+def refusal(page: Page, current: Mapping[str, str] | None = None) -> Response:
+    """Show a refused form that has no page of its own. `current` has the stored values of its fields."""
+    return page.render("refused.html", live=False, back=None, others=None, stored_fields=current or {})
 
 
 @dataclass(frozen=True)

@@ -57,7 +57,9 @@ ROUTES = Map(
         Rule("/limits", endpoint=limits.index, methods=["GET"]),
         Rule("/limits/pause", endpoint=Action(limits.pause, limits.current_pause), methods=["POST"]),
         Rule("/limits/resume", endpoint=Action(limits.resume, limits.current_pause), methods=["POST"]),
-        Rule("/limits/override", endpoint=Action(limits.override, limits.current_size), methods=["POST"]),
+        Rule(
+            "/limits/override", endpoint=Action(limits.override, limits.current_size, limits.refused_override), methods=["POST"]
+        ),
         Rule("/schedules", endpoint=schedules.index, methods=["GET"]),
         Rule("/schedules/show", endpoint=schedules.show, methods=["GET"]),
         Rule("/schedules/edit", endpoint=schedules.form, methods=["GET"]),

@@ -194,12 +194,10 @@ def overrides_follow_the_transaction():
     app.task(name="upgrade", rate=Limit("9/m", name="plans"))(lambda: None)
     with suppress(ZeroDivisionError), transaction.atomic():
         write()
-        assert "on_commit" in raises(ConfigError, app.purge)
         raise ZeroDivisionError
     assert stored() == []
     with transaction.atomic():
         write()
-        transaction.on_commit(app.purge)
     assert stored() == ["plans"]
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import sqlite3
 from collections.abc import Iterator
 from contextlib import AsyncExitStack, closing, suppress
@@ -95,8 +94,6 @@ def test_writes_follow_a_declared_transaction(sqlite_shop: Shop, where: str) -> 
     def upgrade(commit: bool) -> None:
         db.get()
         write_all(app)
-        with pytest.raises(ConfigError, match=r"purge cannot join.*before you open the transaction"):
-            app.purge()
         if not commit:
             raise Abandon("undone")
 
@@ -128,14 +125,12 @@ def test_a_write_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> Non
     assert stored(app) == BEFORE
 
 
-@pytest.mark.parametrize("method", ["purge", "declare"])
-def test_a_write_that_never_joins_is_refused_in_a_scope(sqlite_shop: Shop, method: str) -> None:
+def test_purge_and_declare_take_effect_at_once_in_a_scope(sqlite_shop: Shop) -> None:
     app = sqlite_shop.app
+    app.task(name="cleanup", queue="cleanups")(lambda: None).enqueue().cancel()
     with closing(sqlite3.connect(sqlite_shop.url.removeprefix("sqlite:///"))) as connection, app.within(connection):
-        with pytest.raises(ConfigError, match=f"{method} cannot join.*after your commit"):
-            getattr(app, method)()
-        with pytest.raises(ConfigError, match=f"{method} cannot join"):
-            asyncio.run(getattr(app, f"a{method}")())
+        app.declare()
+        assert sum(app.purge(cancelled=0).values()) == 1
 
 
 def test_a_pause_can_surround_the_work_of_a_transaction(postgres_shop: Shop) -> None:

@@ -23,6 +23,15 @@ def test_a_route_cannot_declare_a_schedule_but_other_code_can():
         digest.schedule("@daily")
 
 
+def test_the_middleware_chain_can_still_be_followed_inside_the_lifespan():
+    web = FastAPI(lifespan=Rota("memory://").lifespan())
+    with TestClient(web):
+        layer = web.middleware_stack
+        while layer is not web.router and hasattr(layer, "app"):
+            layer = layer.app
+    assert layer is web.router
+
+
 @pytest.mark.parametrize("is_async", [False, True])
 def test_only_an_async_dependency_gives_a_route_its_transaction(tmp_path, caplog, is_async):
     def transaction():

@@ -195,7 +195,7 @@ def refuse(page: Page) -> Response:
     changed = {each.job.id for each in page.changed if each.job}
     rest = [id for id in forms.ids(values) if id not in changed]
     others = page.url("jobs/change", action=values["action"], id=rest, **forms.filters_of(values)) if rest else None
-    return page.render("refused.html", live=False, back=page.root + _back(values), others=others)
+    return page.render("refused.html", live=False, back=page.root + _back(values), others=others, stored_fields={})
 
 
 def change(page: Page) -> Response:

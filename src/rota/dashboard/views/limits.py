@@ -16,12 +16,12 @@ from rota.admin.limits import change_key_size, list_limits, pauses, set_size
 from rota.admin.limits.shown import hidden_keys
 from rota.codec.values import brief
 from rota.dashboard import forms, states
-from rota.dashboard.actions import pause_subject
+from rota.dashboard.actions import pause_subject, refusal
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page, Subject
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
-from rota.rules.limits.sizes import own_burst
+from rota.rules.limits.sizes import Size, own_burst
 from rota.rules.limits.status import LimitStatus, burst_phrase
 from rota.stores.previews import previews
 
@@ -113,13 +113,26 @@ def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, L
     return chosen or ranked[:_MAX_PARTITIONS] + sized[:_MAX_SIZED]
 
 
+def _stored_size(page: Page, name: str, key: str | None) -> Size | None:
+    if key is None:
+        return page.store.overrides().get(name)
+    return page.store.find_key_sizes([(name, key)]).get((name, key))
+
+
+def refused_override(page: Page) -> Response:
+    """Show the form again. The fields that the user left as they were get the values that are stored now."""
+    name = page.request.form["name"]
+    size = _stored_size(page, name, _target(page, name).key)
+    current = {"burst": str(own_burst(size) or "")}
+    if size is not None:
+        current["size"] = str(size)
+    return refusal(page, current)
+
+
 def current_size(page: Page) -> list[Subject]:
     name = page.request.form["name"]
     target = _target(page, name)
-    if target.key is None:
-        size = page.store.overrides().get(name)
-    else:
-        size = page.store.find_key_sizes([(name, target.key)]).get((name, target.key))
+    size = _stored_size(page, name, target.key)
     text = "is not overridden" if size is None else f"is set to {size}{burst_phrase(own_burst(size))}"
     state = states.size(None if size is None else str(size), own_burst(size), None if target.is_secret else target.key)
     return [Subject(state, f"The size of {target.subject} {text}.")]

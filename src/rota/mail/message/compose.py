@@ -15,13 +15,16 @@ from rota.mail.message.headers import check_text
 Attachment = str | PathLike[str] | tuple[str, bytes | str] | tuple[str, bytes | str, str | None]
 """A path, or a file name and content with an optional MIME type such as `application/pdf`. By default the name gives the type.
 
-The content may be a `str` only for a textual type, such as `text/csv`, JSON or XML. It is sent as UTF-8.
+The content may be a `str` only with a textual type, or a common extension of text such as `.csv`. It is sent as UTF-8.
 """
 
 _TEXTUAL_FORMATS = frozenset({"json", "jsonl", "ndjson", "xml", "yaml", "toml", "csv", "sql", "javascript", "sh", "rtf", "ics"})
 """The subtypes and suffixes that are text outside `text/*`, as in `application/json` and `image/svg+xml`."""
-_TEXT_FILES = _TEXTUAL_FORMATS | {"yml", "log", "ini", "cfg", "conf", "md", "rst", "eml", "pem", "gpx", "diff", "patch"}
-"""The extensions of text files whose type `mimetypes` knows only on some hosts."""
+_TEXT_FILES = _TEXTUAL_FORMATS | {
+    *("txt", "text", "log", "md", "markdown", "rst", "tex", "srt", "vtt", "diff", "patch", "eml", "pem", "vcf", "tsv"),
+    *("html", "htm", "xhtml", "css", "js", "py", "svg", "gpx", "kml", "geojson", "yml", "ini", "cfg", "conf"),
+}
+"""The extensions of text files. `mimetypes` is not asked, because what it knows differs between hosts."""
 
 
 def compose(
@@ -85,25 +88,26 @@ def _attach(message: EmailMessage, attachment: Attachment) -> None:
     name, content, *given = attachment
     kind = given[0] if given and given[0] else _type_of(name)
     try:
-        _add_part(message, name, content, str(kind))
+        _add_part(message, name, content, str(kind), is_guessed=not any(given))
     except ValueError as error:
         raise MessageRefused(f"the attachment {brief(name)} of type {brief(kind)} cannot be added: {error}") from error
 
 
-def _add_part(message: EmailMessage, name: str, content: object, kind: str) -> None:
+def _add_part(message: EmailMessage, name: str, content: object, kind: str, *, is_guessed: bool) -> None:
     """Raises `ValueError` if the part would be invalid, or its content may be a path."""
     media_type, separator, parameters = kind.partition(";")
     maintype, _, subtype = media_type.strip().lower().partition("/")
     if not maintype or not subtype:
         raise ValueError("pass a MIME type such as application/pdf, or leave it out")
-    if isinstance(content, str) and (_is_textual(maintype, subtype) or Path(name).suffix[1:].lower() in _TEXT_FILES):
+    is_text = Path(name).suffix[1:].lower() in _TEXT_FILES or (not is_guessed and _is_textual(maintype, subtype))
+    if isinstance(content, str) and is_text:
         data = content.encode()
         is_utf8 = True
     elif isinstance(content, bytes | bytearray | memoryview):
         data = bytes(content)
         is_utf8 = not _names_charset(kind) and _is_utf8(data)
     else:
-        problem = ", but its type is not text" if isinstance(content, str) else ""
+        problem = ", but neither its name nor a given type says that it is text" if isinstance(content, str) else ""
         raise ValueError(
             f"its content is {describe_type(content)}{problem}: pass bytes, such as Path(path).read_bytes() or text.encode()"
         )

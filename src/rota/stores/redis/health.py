@@ -13,6 +13,7 @@ from rota.stores.redis.client import Client
 from rota.stores.redis.errors import MEMORY_REMEDY, error_code
 from rota.stores.redis.transfer import store as transfer
 
+_OR_ACCEPT = ", or accept the loss with allow_eviction=true in the URL"
 _MEMORY_WARNING = 0.9
 """The fraction of `maxmemory` in use at which a warning is reported."""
 
@@ -53,7 +54,9 @@ def why_evicts(client: Client) -> str | None:
         raise
     except StoreError:  # the user may not run INFO
         return None
-    return _eviction(info) if int(info.get("maxmemory", 0)) else None
+    if int(info.get("maxmemory", 0)) and (problem := _eviction(info)):
+        return problem + _OR_ACCEPT
+    return None
 
 
 def _eviction(info: Mapping[str, str]) -> str | None:
@@ -63,7 +66,7 @@ def _eviction(info: Mapping[str, str]) -> str | None:
         return None
     return (
         f"maxmemory-policy is {policy}: the server silently evicts jobs when memory runs out; set it to noeviction, so that "
-        "new jobs are rejected instead, or accept the loss with allow_eviction=true in the URL"
+        "new jobs are rejected instead"
     )
 
 
@@ -71,7 +74,10 @@ def _warnings(client: Client, info: Mapping[str, str], allows_eviction: bool) ->
     warnings = {}
     maxmemory = int(info.get("maxmemory", 0))
     if problem := _eviction(info):
-        warnings[StoreWarning.EVICTS_JOBS if maxmemory and not allows_eviction else StoreWarning.EVICTION] = problem
+        if maxmemory and not allows_eviction:
+            warnings[StoreWarning.EVICTS_JOBS] = problem + _OR_ACCEPT
+        else:
+            warnings[StoreWarning.EVICTION] = problem
     if maxmemory and (used := int(info.get("used_memory", 0))) >= maxmemory * _MEMORY_WARNING:
         warnings[StoreWarning.MEMORY] = (
             f"{used / maxmemory:.0%} of the server's memory limit of {maxmemory} bytes is in use, and new jobs are rejected "

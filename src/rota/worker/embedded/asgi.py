@@ -51,7 +51,7 @@ class Lifespan:
             elif not self._app.eager:
                 await run_in_thread(self._open, _noop)
             if (inner := getattr(application, "middleware_stack", None)) is not None:  # Starlette's, which gets each request
-                application.middleware_stack = partial(_serve_request, inner)
+                application.middleware_stack = _RequestMiddleware(inner)
                 stack.callback(setattr, application, "middleware_stack", inner)
             yield state
 
@@ -62,7 +62,7 @@ class Lifespan:
             if scope["type"] == "lifespan":
                 await self._serve(application, scope, receive, send)
             else:
-                await _serve_request(application, scope, receive, send)
+                await _RequestMiddleware(application)(scope, receive, send)
 
         return serve
 
@@ -93,12 +93,18 @@ class Lifespan:
         await send({"type": "lifespan.shutdown.complete"})
 
 
-async def _serve_request(application: ASGI, scope: Message, receive: Receive, send: Send) -> None:
-    token = in_request.set(scope["type"] != "lifespan")
-    try:
-        await application(scope, receive, send)
-    finally:
-        in_request.reset(token)
+class _RequestMiddleware:
+    """Sets `in_request`. Like Starlette's middleware it has `app`, which programs follow to find a middleware."""
+
+    def __init__(self, app: ASGI) -> None:
+        self.app = app
+
+    async def __call__(self, scope: Message, receive: Receive, send: Send) -> None:
+        token = in_request.set(scope["type"] != "lifespan")
+        try:
+            await self.app(scope, receive, send)
+        finally:
+            in_request.reset(token)
 
 
 @asynccontextmanager
