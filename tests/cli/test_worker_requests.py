@@ -39,7 +39,7 @@ def test_an_older_worker_a_timeout_and_a_missing_name_are_errors(call: Call, url
             result = call.result("workers", "stop", *arguments)
             assert (result.exit_code, message in result.stderr) == (status, True), result.stderr
         assert "stop requested" in call("workers")
-        assert [each.description for each in app.audit_log()] == ["asked worker new to stop"] * 2
+        assert [each.description for each in app.audit_log()] == ["asked worker new to stop"]
 
 
 def test_one_command_pauses_every_queue(call: Call) -> None:

@@ -13,6 +13,7 @@ from collections.abc import Callable, Mapping, Sequence
 from contextlib import ExitStack, suppress
 from contextvars import Context
 from functools import partial
+from itertools import count
 from types import FrameType
 from typing import TYPE_CHECKING, Any, Final, assert_never
 
@@ -35,7 +36,7 @@ from rota.execution.coroutines import perform_on_loop
 from rota.execution.isolation import messages
 from rota.execution.isolation.process_tree import lead_tree
 from rota.execution.isolation.task_loader import TaskLoader, TaskSource, load_hooks
-from rota.execution.limits.rates import NO_UNITS, Reservation
+from rota.execution.limits.rates import Reservation
 from rota.execution.logs.capture import AttemptLog, capturing_prints
 from rota.execution.logs.relay import Forwarder
 from rota.execution.perform import perform
@@ -96,6 +97,11 @@ class _ForwardingAttempt(Attempt):
     def is_in_fork(self) -> bool:
         """Whether the caller is a process that the task has forked, which must not use the pipe."""
         return os.getpid() != self._pid
+
+    def take_start(self, request: messages.RunJob) -> None:
+        """Take over the start time and the units that the worker has reserved under rate limits."""
+        self.reservation = request.reservation
+        self.units = request.units
 
     def report(self, message: messages.Report) -> None:
         self._send(self.job.id, message)
@@ -386,8 +392,7 @@ class _JobLoop:
             send(job.id, messages.ErrorRaised(describe_error(error)))
             send(job.id, messages.LoadFailed(failure_of(error)))
             return
-        reservation, units = request.reservation, request.units
-        if reservation is not None and monotonic() > reservation.start_by:
+        if request.reservation is not None and monotonic() > request.reservation.start_by:
             # A late job asks the store for another start time. Opening the store must not use up the job's timeout.
             with suppress(RotaError):
                 _ = task.client.app.store
@@ -396,10 +401,10 @@ class _JobLoop:
         if setting.log_mode != "off":
             job_log = _ForwardingLog(setting.log_mode, job.id, send)
             stack.enter_context(capturing_prints())
-        while True:
+        for run in count():
             attempt = _ForwardingAttempt(job, task, setting.worker, send, self._pipe)
-            attempt.reservation, attempt.units = reservation, units
-            reservation, units = None, NO_UNITS  # a replay is not another start
+            if run == 0:  # a replay is not another start
+                attempt.take_start(request)
             self._process.running = attempt
             if request.others:
                 begin_batch(BatchCall(attempt, [Attempt(each, task, setting.worker) for each in request.others]))

@@ -1,1 +1,0 @@
-"""Unique keys in eager mode, and those that an open transaction holds."""
