@@ -172,6 +172,15 @@ def test_wait_writes_each_row_with_its_outcome(app: Rota) -> None:
     assert len(Call().json("audit", "--url", app.url)["changes"]) == 1
 
 
+def test_wait_hides_the_password_of_a_url_in_a_row(app: Rota) -> None:
+    rows = "n,status,password\n1,postgres://ada:hunter2@db/shop,x\n"
+    wait = ("check", "--wait", "--resume", token(send(app, rows, "check").stderr))
+    app.drain()
+    assert "postgres://ada:[redacted]@db/shop" in send(app, rows, *wait).stdout
+    assert json.loads(send(app, rows, *wait, "--json").stdout)["row"]["status"] == "postgres://ada:[redacted]@db/shop"
+    assert "ada:hunter2@" in send(app, rows, *wait, "--show-secrets").stdout
+
+
 @pytest.mark.slow
 def test_memory_does_not_grow_with_the_rows(app: Rota, tmp_path: Path) -> None:
     def peak(count: int) -> int:

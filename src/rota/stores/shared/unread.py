@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import logging
+from collections import Counter
 from collections.abc import Iterable
 from typing import NamedTuple
 
-from rota.rules.messages import unread_warning
+from rota._utils.formats import plural
 
 log = logging.getLogger("rota")
 
@@ -22,10 +23,8 @@ class Undelivered(NamedTuple):
 
 
 def log_undelivered(messages: Iterable[Undelivered]) -> None:
-    """Log one warning for each job."""
-    inboxes: dict[tuple[str, str, bool], list[str]] = {}
-    for job, task, inbox, is_dropped in messages:
-        inboxes.setdefault((job, task, is_dropped), []).append(inbox)
-    for (job, task, is_dropped), names in inboxes.items():
+    """Log one warning for each job. It omits the messages' names, because a store cannot mask a secret in them."""
+    counts = Counter((each.job, each.task, each.is_dropped) for each in messages)
+    for (job, task, is_dropped), count in counts.items():
         fate = "They were deleted with the job: post them again" if is_dropped else "`rota jobs show` lists them"
-        log.warning("job %s (%s): %s. %s", job, task, unread_warning(names), fate)
+        log.warning("job %s (%s): it ended with %s. %s", job, task, plural(count, "unread message"), fate)
