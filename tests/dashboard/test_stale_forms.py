@@ -195,3 +195,14 @@ def test_a_refused_override_keeps_a_colleagues_value_in_the_field_that_was_left_
     refused = post(client, "/limits/override", fields | {"size": "5/s", "burst": "3"})
     shown = {each["name"]: each["value"] for tag, each in elements(refused) if tag == "input" and "value" in each}
     assert (shown["size"], shown["burst"]) == ("1/m", "3")
+
+
+def test_a_refused_override_does_not_restore_a_size_that_a_colleague_has_cleared(memory):
+    memory.task(name="call", rate=Limit("5/s", name="api"))(lambda: None)
+    memory.set_limit("api", "1/m")
+    client = client_of(memory)
+    [fields] = [each for path, each in forms_of(client.get("/limits")) if path == "/limits/override" and "clear" not in each]
+    memory.set_limit("api", None)
+    refused = post(client, "/limits/override", fields | {"size": "1/m", "burst": "3"})
+    shown = {each["name"]: each["value"] for tag, each in elements(refused) if tag == "input" and "value" in each}
+    assert (shown["size"], shown["burst"]) == ("5/s", "3")

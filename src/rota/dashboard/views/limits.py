@@ -123,10 +123,13 @@ def refused_override(page: Page) -> Response:
     """Show the form again. The fields that the user left as they were get the values that are stored now."""
     name = page.request.form["name"]
     size = _stored_size(page, name, _target(page, name).key)
-    current = {"burst": str(own_burst(size) or "")}
-    if size is not None:
-        current["size"] = str(size)
-    return refusal(page, current)
+    return refusal(page, {"size": str(size or _whole_size(page, name)), "burst": str(own_burst(size) or "")})
+
+
+def _whole_size(page: Page, name: str) -> str:
+    """Return the size that holds for keys without their own, or an empty string if it is unknown."""
+    statuses = list_limits(page.store, page.app._core.limit_registry, page.app.now(), stored=[])
+    return next((each.size or "" for each in statuses if each.name == name), "")
 
 
 def current_size(page: Page) -> list[Subject]:
