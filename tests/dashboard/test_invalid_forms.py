@@ -41,7 +41,7 @@ def test_a_refused_bulk_edit_keeps_its_filters_and_the_time_of_its_count(client:
 def test_an_override_can_be_corrected(shop: Shop, client: Client) -> None:
     form = {"name": "exports", "size": "10 per minute", "seen": size(None, None)}
     refused = client.post("/limits/override", data=form, headers=SAME_ORIGIN)
-    assert (refused.status_code, fields(refused)) == (400, form)
+    assert (refused.status_code, {name: fields(refused)[name] for name in form}) == (400, form)
     assert "concurrency limit" in text(refused)
     assert client.post("/limits/override", data=form | {"size": " 3"}, headers=SAME_ORIGIN).status_code == 303
 

@@ -33,6 +33,8 @@ def test_a_half_imported_library_fails_no_job(monkeypatch, library):
         app.drain()  # imports what the job needs
         job = pay.enqueue()
         with monkeypatch.context() as patch:
+            if library == "flask":  # an extension is not imported before Flask is
+                patch.delitem(sys.modules, "flask_sqlalchemy", raising=False)
             patch.setitem(sys.modules, library, ModuleType(library))
             app.drain()
         assert job.refresh().reason == control.refresh().reason == "refused"

@@ -73,7 +73,8 @@ class Trial:
         self.app.close()
 
     def start(self) -> Program:
-        return self.fleet.program("fault_limited", json.dumps({"poll": 0.5, "concurrency": SLOTS}))
+        # A job that misses its start time gives it back but keeps it as `claimed_at`, so `judge` needs workers that miss none.
+        return self.fleet.program("fault_limited", json.dumps({"poll": 0.5, "concurrency": SLOTS, "patient": True}))
 
     def fill(self) -> None:
         """Keep some jobs of every task waiting, so that a stall is a stall."""

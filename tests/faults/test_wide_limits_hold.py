@@ -9,7 +9,7 @@ import json
 import random
 import signal
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
 from pathlib import Path
 
 import pytest
@@ -58,6 +58,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
     ids: list[str] = []
     workers = [start(fleet, number, SHORT_LEASE) for number in range(WORKERS)]
     killed: dict[int, int] = {}
+    frozen: set[int] = set()
     wait_until_joined(workers)
     for turn, fault in enumerate(FAULTS):
         goal = starts(fleet.execution_log) + chance.randrange(200)
@@ -70,6 +71,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
                 victim.kill()
                 workers[number] = start(fleet, number, SHORT_LEASE)
             case "freeze":
+                frozen.add(victim.pid)
                 victim.send(signal.SIGSTOP)
                 time.sleep(2.5 * SHORT_LEASE)
                 victim.send(signal.SIGCONT)
@@ -77,7 +79,7 @@ def test_a_wide_limit_holds_while_workers_are_killed_frozen_and_cut_off(
                 cut(postgres_server, [chance.choice(connections(postgres_server) or [0])])
             case "cut all":
                 cut(postgres_server, connections(postgres_server))
-    while (most := most_of_all(app, fleet, ids, killed)) <= PERMITS * 3 // 4:
+    while (most := most_of_all(app, fleet, ids, killed, frozen)) <= PERMITS * 3 // 4:
         ids += [job.id for job in app.named("slow").using(queue="slow", max_attempts=50).enqueue_many([()] * 600)]
     assert most <= PERMITS
 
@@ -121,10 +123,10 @@ def refill(app: Rota, chance: random.Random) -> list[str]:
     return [job.id for job in jobs]
 
 
-def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, int]) -> int:
+def most_of_all(app: Rota, fleet: Fleet, ids: Sequence[str], killed: dict[int, int], frozen: Container[int] = ()) -> int:
     """How many bodies ran at once, after all jobs have succeeded and given their places back."""
     eventually(lambda: not unfinished(app), within=60)
-    done = account(app, ids, fleet.execution_log)
+    done = account(app, ids, fleet.execution_log, frozen=frozen)
     assert set(done.states) == {State.SUCCEEDED}
     eventually(lambda: all(partition.running == 0 for partition in app.store.partitions()))
     return most_at_once(lines(fleet.execution_log), killed, lost(app, ids))

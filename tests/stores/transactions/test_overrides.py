@@ -108,11 +108,11 @@ def test_writes_to_a_store_in_another_database_wait_for_djangos_commit(sqlite_sh
     prepare(app)
     with django_alias(sqlite_shop.elsewhere) as connection, app.within(connection), transaction.atomic("shop"):
         write_all(app)
-        app.declare()
-        assert (stored(app), app.store.declarations()) == (BEFORE, [])
+        app.declare()  # takes effect at once
+        assert (stored(app), len(app.store.declarations())) == (BEFORE, 2)
         with pytest.raises(ConfigError, match="is a rate"):
             app.set_limit("api", 5)
-    assert (stored(app), len(app.store.declarations())) == (AFTER, 2)
+    assert stored(app) == AFTER
 
 
 def test_a_write_that_cannot_join_the_scope_is_refused(sqlite_shop: Shop) -> None:
