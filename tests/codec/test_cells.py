@@ -13,9 +13,10 @@ import pytest
 from msgspec import Meta
 
 from rota.codec import Signature
-from rota.codec.cells.values import OMIT, Spelling, cell_reader
+from rota.codec.cells.values import OMIT
 from rota.codec.registry import REGISTERED, register_type
 from rota.errors import ArgumentsError
+from support.cells import cell_reader
 
 BERLIN = ZoneInfo("Europe/Berlin")
 
@@ -29,7 +30,7 @@ def read(kind: Any, text: str, **spelling: Any) -> Any:
     def task(value: Any) -> None: ...
 
     task.__annotations__["value"] = kind
-    return cell_reader(Signature(task), "value", Spelling(**spelling))(text)
+    return cell_reader(Signature(task), "value", **spelling)(text)
 
 
 @pytest.mark.parametrize(

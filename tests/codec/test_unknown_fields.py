@@ -14,10 +14,10 @@ import pytest
 from pydantic import AliasChoices, AliasPath, BaseModel, Field
 
 from rota.codec import Signature
-from rota.codec.cells.values import cell_reader
 from rota.codec.registry import REGISTERED, Registration
 from rota.codec.signal_types import describe_type, read_type
 from rota.errors import ArgumentsError
+from support.cells import cell_reader
 
 
 @dataclass

@@ -20,7 +20,7 @@ from rota._utils.durations import parse_duration
 from rota._utils.text import parse_bool
 from rota.codec.cells.numbers import Numbers
 from rota.codec.cells.objects import cell_text, plain_cell
-from rota.codec.cells.row_fields import Field, parameter_field
+from rota.codec.cells.row_fields import Field
 from rota.codec.cells.times import Times, read_time
 from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.base import Native
@@ -28,7 +28,6 @@ from rota.codec.converters.build import converter_for
 from rota.codec.converters.converter import Converter
 from rota.codec.registry import REGISTERED
 from rota.codec.shapes import field_check
-from rota.codec.signature import Signature
 from rota.codec.subclasses import as_builtin
 from rota.codec.typed_json import RefusedJson, check_typed
 from rota.codec.values import brief, describe_type
@@ -69,19 +68,6 @@ class Spelling(Struct, frozen=True):
     """`seconds` or `milliseconds`, for a `timedelta` that is a bare number."""
 
 
-def cell_reader(signature: Signature, name: str, spelling: Spelling = Spelling()) -> Read:  # noqa: B008  # it is frozen
-    """Return a function that turns a cell's text into the value for this parameter, or raises `ArgumentsError`.
-
-    An empty cell gives `OMIT` if the parameter has a default, else `None` if it is optional, else `""` if it takes text.
-
-    >>> def bill(postcode: str, price: Decimal) -> None: ...
-    >>> cell_reader(Signature(bill), "postcode")("01234"), cell_reader(Signature(bill), "price")("19.90")
-    ('01234', Decimal('19.90'))
-    """
-    parameter = next(each for each, _ in signature.parameters() if each.name == name)
-    return CellType(parameter_field(signature, parameter), spelling, Numbers(spelling.decimal_mark)).read
-
-
 class CellType:
     """Reads the cells of one column. The columns of a file share `numbers`. The methods raise `ArgumentsError`."""
 
@@ -101,7 +87,10 @@ class CellType:
         self._load: Callable[[bytes | Raw], Any] | None = None
 
     def read(self, text: str) -> Any:
-        """Return the value for a cell of a CSV file."""
+        """Return the value for a cell of a CSV file.
+
+        An empty cell gives `OMIT` if the parameter has a default, else `None` if it is optional, else `""` if it takes text.
+        """
         plain = text.strip()
         if not plain:
             return self._empty(text)

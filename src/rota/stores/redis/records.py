@@ -617,8 +617,3 @@ def tasks(reply: bytes) -> list[TaskRow]:
             TaskRow(name, queue, priority, max_attempts, expires, once, retention(retention_json), json.decode(calls_json))
         )
     return rows
-
-
-def pairs_to_dict(flat: Sequence[str]) -> dict[str, str]:
-    """Convert a flat list of fields and values, as HGETALL returns it, to a dict."""
-    return dict(zip(flat[::2], flat[1::2], strict=True))
