@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import json
 import sys
 from collections.abc import Iterator, Sequence
@@ -32,6 +33,14 @@ tenant: ContextVar[str] = ContextVar("tenant")
 
 Damage = tuple[str, object]
 """A column, and what stands in it."""
+
+
+@pytest.fixture(autouse=True)
+def paused_collector() -> Iterator[None]:
+    """Deeply nested JSON takes the decoder to the recursion limit. A collection there would fail other objects' finalizers."""
+    gc.disable()
+    yield
+    gc.enable()
 
 
 @pytest.fixture
