@@ -25,7 +25,7 @@ from rota.rules.options import (
     with_call_defaults,
 )
 from rota.rules.retry import DEFAULT
-from rota.rules.settings import check_strict_steps, task_retention
+from rota.rules.settings import check_task_strict_steps, task_retention
 from rota.rules.versions import check_version
 from rota.tasks.batches import BatchTask, is_item_function
 from rota.tasks.declaration.decorators import is_coroutine_function
@@ -119,7 +119,7 @@ class TaskFactory:
             check_name("task", chosen.name)
         check_flag("keep_result", chosen.keep_result)
         check_flag("isolated", chosen.isolated)
-        check_strict_steps(chosen.strict_steps)
+        check_task_strict_steps(chosen.strict_steps)
         check_mode(chosen.job_logs)
         check_version(chosen.version)
         retention = task_retention(chosen.keep_succeeded, chosen.keep_failed, chosen.keep_cancelled)

@@ -566,7 +566,7 @@ def test_a_gather_returns_only_the_results_of_its_calls(memory, caplog, case):
     first, later, expected = CALLS[case]
     echo = memory.task(name="echo", keep_result=True)(lambda value, at=None: value)
 
-    @memory.task(keep_result=True, strict_steps="off" if "time" in case else False)
+    @memory.task(keep_result=True, strict_steps="off" if "time" in case else None)
     def collect() -> list:
         calls = later if current_job().excused else first
         results = current_job().gather("all", echo, (each if isinstance(each, tuple) else (each,) for each in calls))

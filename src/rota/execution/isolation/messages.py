@@ -16,7 +16,6 @@ from rota.execution.secrets import Seen
 from rota.execution.stacks import Stack
 from rota.model import Claimed, Failure, Link, Outcome
 from rota.rules.logs import LogMode
-from rota.rules.settings import StrictSteps
 
 
 class Setting(Struct, frozen=True):
@@ -26,7 +25,7 @@ class Setting(Struct, frozen=True):
     worker: str
     log_settings: LogSettings
     log_mode: LogMode
-    strict_steps: StrictSteps
+    strict_steps: bool
 
 
 class RunJob(Struct, frozen=True):
