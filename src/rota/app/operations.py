@@ -662,15 +662,14 @@ class Operations:
     def resume_limit(self, name: str, *, key: object = ...) -> bool:
         """End the pause and the cooldown of a limit or of one key, and return whether there was either.
 
-        A job that asked for a cooldown keeps its own delay until you call `Job.retry`. A warning in the log names such jobs.
+        A job that asked for a cooldown keeps its own delay until you call `Job.retry`.
         Raises like `pause_limit`.
         """
         store = self._core.admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
         if not admin.pauses.resume(store, self._core.limit_registry, name, stored, self.now()):
             return False
-        if warning := admin.pauses.delay_warning(store, self._core.limit_registry, name, stored, self.now()):
-            admin.queues.warn(f"resumed limit {name!r}, but {warning}")
+        admin.queues.warn(f"resumed limit {name!r}, but {admin.pauses.DELAY_HINT}")
         return True
 
     aresume_limit = async_variant(resume_limit)

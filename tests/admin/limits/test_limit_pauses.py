@@ -51,7 +51,7 @@ def test_the_pause_of_a_limit_without_keys_ends_by_itself(clocked: Rota, clock: 
 
 
 @pytest.mark.all_stores
-def test_a_resume_lifts_a_cooldown_and_names_the_job_that_keeps_its_delay(
+def test_a_resume_lifts_a_cooldown_and_warns_that_its_job_keeps_its_delay(
     clocked: Rota, caplog: pytest.LogCaptureFixture
 ) -> None:
     @clocked.task(name="call", concurrency=Limit(1, key=lambda tenant, fails: tenant, name="api"))
@@ -59,13 +59,13 @@ def test_a_resume_lifts_a_cooldown_and_names_the_job_that_keeps_its_delay(
         if fails:
             raise Retry(after=86_400, limit=True)
 
-    first, other = call.enqueue("a", True), call.enqueue("b", True)
+    call.enqueue_many([("a", True), ("b", True)])
     clocked.drain()
     later = call.enqueue("a", False)
     assert clocked.drain() == []
     caplog.clear()
     assert clocked.resume_limit("api", key="a")
-    assert (f"rota jobs retry {first.id}" in caplog.text, other.id in caplog.text) == (True, False)
+    assert "any job that asked for a cooldown keeps its own delay" in caplog.text
     assert [job.id for job in clocked.drain()] == [later.id]
 
 

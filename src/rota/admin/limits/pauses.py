@@ -5,29 +5,28 @@ A `key` has the form that `key_sizes.stored_key` returns, and is `None` for a li
 
 from __future__ import annotations
 
-from contextlib import suppress
 from datetime import datetime, timedelta
 from shlex import quote
 from typing import NamedTuple
 
 from rota._utils.clock import Micros
-from rota._utils.formats import plural
 from rota.admin.limits import key_sizes
 from rota.admin.limits.shown import hidden_keys
 from rota.admin.queues import pause_end
-from rota.errors import ArgumentsError, ConfigError
-from rota.model import NEVER, Filter, JobRow, LimitRow, State
+from rota.errors import ConfigError
+from rota.model import NEVER, LimitRow
 from rota.rules.limits.key_text import sized_key, spellings
 from rota.rules.limits.status import LimitPause, pause_of
 from rota.rules.options import check_name
 from rota.stores.base import Store
-from rota.stores.previews import previews, whole_call
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.values import Redactor
 
-_MAX_EXAMINED = 5_000
-"""The most scheduled jobs of one task that are examined for a delay of their own."""
-_MAX_NAMED = 3
+DELAY_HINT = (
+    "any job that asked for a cooldown keeps its own delay: find it with rota jobs --status scheduled, "
+    "and start it with rota jobs retry"
+)
+"""Follows the report of a resume."""
 
 
 class Target(NamedTuple):
@@ -88,34 +87,6 @@ def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, 
         return Target(key, f"a key of limit {name!r}", is_secret=True)
     meant = key_sizes.similar_key(key, in_use - hidden)
     return Target(key, f"key {key} of limit {name!r}", meant and f"no recent job has the key {key}: did you mean {meant}?")
-
-
-def delay_warning(store: Store, registry: LimitRegistry | None, name: str, key: str | None, now: Micros | None) -> str | None:
-    """Name the jobs of a resumed limit or key that have run and wait for a time, such as the one that began a cooldown."""
-    if registry is None or not (tasks := registry.tasks_of(name)):
-        return "a job that asked for a cooldown keeps its own delay: use the app that declares the limit to list such jobs"
-    store = previews(store)
-    current = store.health().now if now is None else now
-    partitions = _partitions(name, key)
-    pages = [store.find(Filter((State.SCHEDULED,), task=task), _MAX_EXAMINED) for task in tasks]
-    waiting = (job for page in pages for job in page if job.claim and not job.blocked and job.due > current)
-    ids = [job.id for job in waiting if _is_in(store, registry, job, partitions)]
-    is_cut = any(len(page) == _MAX_EXAMINED for page in pages)
-    notes = []
-    if ids:
-        more = ", and find the others with rota jobs --status scheduled" if len(ids) > _MAX_NAMED else ""
-        keep = "keeps a delay of its own: start it" if len(ids) == 1 else "keep a delay of their own: start them"
-        notes.append(f"{plural(len(ids))} {keep} now with rota jobs retry {' '.join(ids[:_MAX_NAMED])}{more}")
-    if is_cut:
-        notes.append(f"only the newest {_MAX_EXAMINED:,} scheduled jobs of a task were examined for a delay of their own")
-    return "; ".join(notes) or None
-
-
-def _is_in(store: Store, registry: LimitRegistry, job: JobRow, partitions: list[tuple[str, str]]) -> bool:
-    whole = whole_call(store, job)
-    with suppress(ArgumentsError):  # a job without a valid key is in no partition
-        return any((each.limit, each.key) in partitions for each in registry.partitions(job.task, whole.args, whole.context))
-    return False
 
 
 def _partitions(name: str, key: str | None) -> list[tuple[str, str]]:

@@ -191,7 +191,7 @@ def resume(ctx: click.Context, name: str, key: str | None) -> None:
     """Resume limit NAME, or one key of it. This also ends a cooldown that a job has asked for. Succeeds even if there is
     neither.
 
-    The job that asked for the cooldown keeps its own delay. With --app, the command names such jobs.
+    The job that asked for the cooldown keeps its own delay.
 
     \b
     Examples:
@@ -203,7 +203,7 @@ def resume(ctx: click.Context, name: str, key: str | None) -> None:
     if pauses.resume(store, registry, name, target.key, app.now()):
         audit(app, "resume", f"resumed {target.subject}")
         echo(f"resumed {target.subject}")
-        warning = pauses.delay_warning(store, registry, name, target.key, app.now())
+        warning: str | None = pauses.DELAY_HINT
     else:
         echo(f"{target.subject} was neither paused nor cooling down")
         warning = target.warning

@@ -204,8 +204,7 @@ def resume(page: Page) -> Response:
     if not pauses.resume(page.store, registry, name, target.key, page.app.now()):
         return page.redirect("limits", f"There was no pause or cooldown of {target.subject}.", succeeded=False)
     page.audit("resume", f"resumed {target.subject}")
-    warning = pauses.delay_warning(page.store, registry, name, target.key, page.app.now())
-    return page.redirect("limits", f"Resumed {target.subject}" + (f", but {warning}." if warning else "."))
+    return page.redirect("limits", f"Resumed {target.subject}, but {pauses.DELAY_HINT}.")
 
 
 def _target(page: Page, name: str) -> pauses.Target:
