@@ -31,7 +31,7 @@ def enqueue(id: str, task: str, call: Schema, job: Schema) -> Operation:
         id,
         f"Enqueue {task}",
         {200: _json("The jobs existed already.", jobs), 201: _json("The job, or a list of jobs for a list of calls.", jobs)},
-        (400, 404, 409, 413, 415, 422),
+        (400, 404, 413, 415, 422),
         [_parameter("header", "Idempotency-Key", _KEY, "A repeat with the same key returns the same job.")],
         {"anyOf": [call, array(call) | {"maxItems": MAX_CALLS}]},
     )

@@ -17,6 +17,7 @@ from rota.execution.attempt import Attempt
 from rota.execution.steps import past_waits
 from rota.execution.steps.run import StepCall
 from rota.model import Snoozed, State
+from rota.model.workflows import Appended
 from rota.testing.contract.helpers import claim, finish, new
 
 
@@ -205,7 +206,7 @@ def test_a_replay_repeats_timeouts_and_failed_gathers(memory):
 def test_a_past_gather_whose_job_is_unfinished_is_polled(memory, parts):
     replay = parts()
     replay.journal.saved |= {"parts": '{"jobs":1}', "later": "null"}
-    assert memory.store.save_step(*replay.run.claim, "parts", '{"jobs":1}', [new()])
+    assert memory.store.append_step(*replay.run.claim, (), "parts", '{"jobs":1}', [new()]) is Appended.SAVED
     call = StepCall("parts", None, blocking=True, stored="parts")
     assert run_to_end(past_waits.PastWaits(replay.run, replay.journal).take(call)) is None
 

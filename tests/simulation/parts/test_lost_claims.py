@@ -5,6 +5,7 @@ from msgspec.structs import replace
 
 from rota.execution.attempt import DIVERGED_REASON, LOST, NOBODY
 from rota.model import SUCCEEDED, Link, Released, State
+from rota.model.workflows import Appended
 from rota.worker.claim_numbers import REPEATED
 from simulation.parts.test_reconciler import reconciler_of
 
@@ -44,7 +45,7 @@ def test_the_lost_claims_are_revoked_before_the_worker_claims_again(parts):
 def test_after_an_outage_an_outcome_is_sent_only_if_its_steps_are_still_stored(parts):
     worker = parts()
     attempts = whole, _, written = worker.claim(3)
-    assert worker.store.save_step(worker.id, whole.job.id, 1, "pay", "1")
+    assert worker.store.append_step(worker.id, whole.job.id, 1, (), "pay", "1") is Appended.SAVED
     worker.write(written, SUCCEEDED)
     for each in attempts:
         each.build_on([Link(each.job.id, "pay", 0, outcome=State.SUCCEEDED)], in_doubt=False)

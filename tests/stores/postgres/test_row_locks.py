@@ -14,6 +14,7 @@ from psycopg.sql import SQL, Identifier
 
 from rota._utils.clock import SECOND
 from rota.model import ClaimRequest, Completion, Handover, Report, Rotation, SeriesRow, State, Succeeded, Transition
+from rota.model.workflows import Appended
 from rota.testing.contract.batches import _item, _take
 from rota.testing.contract.channel_helpers import next_result, open_channel
 from rota.testing.contract.dependencies.helpers import after, is_waiting, run_all
@@ -332,7 +333,7 @@ def test_a_worker_that_leaves_releases_a_job_that_it_is_still_claiming(store, ri
 def test_a_step_is_refused_if_the_claim_is_lost_while_it_waits(store, rival):
     claimed = running(store, worker := join(store))
     rival.takes(claimed.id)
-    assert not rival.commits_during(store.save_step, worker, claimed.id, claimed.claim, "step", "1")
+    assert rival.commits_during(store.append_step, worker, claimed.id, claimed.claim, (), "step", "1") is Appended.LOST
     assert store.steps(claimed.id) == []
 
 

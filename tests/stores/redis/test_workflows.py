@@ -5,6 +5,7 @@ from contextlib import closing
 import pytest
 
 from rota.model import State, Succeeded, Transition, Waiting
+from rota.model.workflows import Appended
 from rota.stores import open_store
 from rota.stores.redis.records import compact_id
 from rota.testing.contract.dependencies.helpers import after, parked, run_all, settle
@@ -32,7 +33,7 @@ def test_children_beyond_one_script_are_added_once(store):
     first = [new() for _ in range(2_000)]
     others = [new() for _ in range(3_000)]
     for children in (first, first, others):
-        assert store.save_step(worker, job.id, job.claim, "parts", None, children, NOW)
+        assert store.append_step(worker, job.id, job.claim, (), "parts", None, children, NOW) is Appended.SAVED
     assert row(store, job.id).waits == 2_000
     assert store.waiting([job.id]) == {job.id: Waiting(total=2_000, succeeded=0, failed=0, open=2_000)}
     assert sum(count.jobs for count in store.counts()) == 2_001

@@ -111,44 +111,30 @@ class EagerWorkflows:
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
     ) -> Appended:
-        return Appended.SAVED if self.save_step(worker, job, claim, name, result, children, now) else Appended.LOST
-
-    def append_links(
-        self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
-    ) -> Appended:
-        return Appended.SAVED if self.add_links(worker, job, claim, links, durable=durable) else Appended.LOST
-
-    def server_start(self) -> int:
-        return 0
-
-    def save_step(
-        self,
-        worker: str,
-        job: str,
-        claim: int,
-        name: str,
-        result: str | None,
-        children: Sequence[NewJob] = (),
-        now: Micros | None = None,
-    ) -> bool:
         if job not in self._running:
-            return False
+            return Appended.LOST
         links = self._links[job]
         links.append(Link(job, name, 0, outcome=State.SUCCEEDED, result=result))
         for n, child in enumerate(children, 1):
             self._run(child)
             links.append(self._link(job, name, n, child.id, strict=False, output=True))
-        return True
+        return Appended.SAVED
+
+    def append_links(
+        self, worker: str, job: str, claim: int, known: Sequence[Link], links: Sequence[Link], durable: bool
+    ) -> Appended:
+        if job not in self._running:
+            return Appended.LOST
+        self._links[job] += links
+        return Appended.SAVED
+
+    def server_start(self) -> int:
+        return 0
 
     def signal(self, job: str, name: str, value: str, now: Micros | None = None) -> bool:
         raise NotSupported(
             "eager mode runs a job when it is enqueued, so no signal can reach it: use rota.testing.fresh_store(app)"
         )
-
-    def add_links(self, worker: str, job: str, claim: int, links: Sequence[Link], *, durable: bool) -> bool:
-        if job in self._running:
-            self._links[job] += links
-        return job in self._running
 
     def take_message(self, worker: str, job: str, claim: int, known: Sequence[Link], inbox: str, wait: str) -> Appended:
         links = self._links[job]

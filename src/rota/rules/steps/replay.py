@@ -31,9 +31,9 @@ class FailedCall(SavedError, frozen=True, omit_defaults=True):
     called_with: Digest | None = None
     """The digest of the arguments that the step's function was called with."""
     arguments: str | None = None
-    """`Digest.short`, which releases up to 0.11.0 save and read in place of `called_with`."""
+    """`Digest.short`, which releases up to 0.11.0 saved in place of `called_with`."""
     digest: int | None = None
-    """What Rota 0.2.0 saves in place of `arguments`."""
+    """What Rota 0.2.0 saved in place of `arguments`."""
 
 
 class Renewal(Struct, frozen=True, array_like=True):

@@ -163,8 +163,6 @@ class Transfers:
         attempts = [attempt(1), *(replace(attempt(number), cause=Cause.CALL_FAILED.value) for number in (2, 3))]
         sent = exported(State.CANCELLED, attempts, cancelled_by=exported().job.id)
         load(store, sent)
-        if not any(each.cause for each in store.attempts(sent.job.id)):
-            pytest.skip("the store does not keep causes")
         assert dumped(store) == [sent]
 
     @every_state
