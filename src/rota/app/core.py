@@ -34,6 +34,7 @@ if TYPE_CHECKING:
     from rota.execution import host as hosts
     from rota.execution import inline
     from rota.stores import tenant_view as tenant_views
+    from rota.stores.shared import series
     from rota.tasks.redaction import values as redaction
     from rota.tasks.schedules import stored as stored_schedules
 else:
@@ -45,6 +46,7 @@ else:
     hosts = LazyModule("rota.execution.host")
     inline = LazyModule("rota.execution.inline")
     tenant_views = LazyModule("rota.stores.tenant_view")
+    series = LazyModule("rota.stores.shared.series")
     redaction = LazyModule("rota.tasks.redaction.values")
     stored_schedules = LazyModule("rota.tasks.schedules.stored")
 
@@ -131,14 +133,13 @@ class Core:
         ignored = health_rules.ignored_names(ignore)
         waits = wait_limits.WaitLimits.parse(max_wait)
         pause = None if max_pause is None else to_duration(max_pause, "max_pause")
-        found = admin.check.check(
-            self.admin_store, waits, self._app.now(), pause, self.schedule_registry, ignored, long_lived=long_lived
-        )
+        store = series.as_permitted(self.admin_store)
+        found = admin.check.check(store, waits, self._app.now(), pause, self.schedule_registry, ignored, long_lived=long_lived)
         if self.hooks.tenant is not None and health_rules.ProblemKind.SCHEDULE not in ignored:
-            found += tenant_problems.paused_for_tenants(self.admin_store, self.hooks.existing_tenants)
+            found += tenant_problems.paused_for_tenants(store, self.hooks.existing_tenants)
         if check_flag("jobs", jobs):
             found += admin.check.check_jobs(
-                self.admin_store,
+                store,
                 self._app.now(),
                 ignored,
                 tasks=self._app.tasks,

@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager, suppress
+from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
+from threading import Lock
 
 from werkzeug.wrappers import Response
 
@@ -18,15 +19,17 @@ from rota._utils.ids import new_id
 from rota.dashboard import states
 from rota.dashboard.formats import utc
 from rota.dashboard.page import Page, Subject
-from rota.errors import StoreError
+from rota.errors import StoreError, StoreUnavailable
 from rota.model import PauseRow, SeriesRange, SeriesRow
 from rota.rules.limits.status import LimitPause
 from rota.stores.base import Store
-from rota.stores.shared.series import FORM_LOCK, series_table
+from rota.stores.shared.series import FORM_LOCK, SeriesTable, series_table
 
 _LOCK_SECONDS = 5.0
 """After waiting this long for one holder of the lock, a request takes it over: the holder may have died."""
 _POLL_SECONDS = 0.02
+_process_lock = Lock()
+"""Shared by all dashboards, because Django makes one for each request."""
 
 
 class StalePage(Exception):
@@ -78,22 +81,38 @@ def pause_subject(name: str, pause: PauseRow | LimitPause) -> Subject:
 
 @contextmanager
 def _form_lock(store: Store) -> Iterator[None]:
-    """Keep the forms of all dashboard processes from coming between a check and its change."""
-    if (table := series_table(store)) is None:
+    """Keep other forms from coming between a check and its change.
+
+    The lock is a row in the store, which all processes share. Without the row's table, it covers only this process.
+    """
+    with ExitStack() as held:
+        table = series_table(store)
+        if table is not None and (own := _lock_row(table)):
+            held.callback(_unlock_row, table, own)
+        elif _process_lock.acquire(timeout=_LOCK_SECONDS):
+            held.callback(_process_lock.release)
         yield
-        return
+
+
+def _lock_row(table: SeriesTable) -> SeriesRow | None:
+    """Wait for the lock and return its row, or return `None` if the store refuses to write it."""
     own = SeriesRow(FORM_LOCK, 0, new_id())
-    series = [SeriesRange(FORM_LOCK)]
     holder = None
     since = monotonic()
-    while not table.swap(holder if monotonic() - since > _LOCK_SECONDS else None, own, [], []):
-        time.sleep(_POLL_SECONDS)
-        _, rows = table.read(series)
-        if (current := rows[0].data if rows else None) != holder:
-            holder = current
-            since = monotonic()
     try:
-        yield
-    finally:
-        with suppress(StoreError):  # the change must be reported, and the next request takes the lock over
-            table.swap(own.data, own, series, [])
+        while not table.swap(holder if monotonic() - since > _LOCK_SECONDS else None, own, [], []):
+            time.sleep(_POLL_SECONDS)
+            _, rows = table.read([SeriesRange(FORM_LOCK)])
+            if (current := rows[0].data if rows else None) != holder:
+                holder = current
+                since = monotonic()
+    except StoreUnavailable:
+        raise
+    except StoreError:  # a database role may lack the grant
+        return None
+    return own
+
+
+def _unlock_row(table: SeriesTable, own: SeriesRow) -> None:
+    with suppress(StoreError):  # the change must be reported, and the next request takes the lock over
+        table.swap(own.data, own, [SeriesRange(FORM_LOCK)], [])

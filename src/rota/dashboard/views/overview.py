@@ -76,12 +76,10 @@ def show(page: Page) -> Response:
 
 
 def problems_of(page: Page) -> list[Problem]:
-    site, app = page.site, page.app
-    problems = check.check_jobs(
-        page.store, app.now(), site.ignore, page.counts, page.failing, app.tasks, redactor=site.redactor
-    )
+    site, app, store = page.site, page.app, page.permitted_store
+    problems = check.check_jobs(store, app.now(), site.ignore, page.counts, page.failing, app.tasks, redactor=site.redactor)
     problems += check.check(
-        page.store, site.max_wait, app.now(), site.max_pause, app._core.schedule_registry, site.ignore, counts=page.counts
+        store, site.max_wait, app.now(), site.max_pause, app._core.schedule_registry, site.ignore, counts=page.counts
     )
     return [replace(each, text=with_program(each.text, page.program)) for each in most_severe_first(problems)]
 
