@@ -9,6 +9,8 @@ from released.programs.v0_2_0_dev0_schema25 import RESULTS
 from released.programs.v0_11_0 import API_KEY, Program
 from rota.dashboard import Dashboard
 
+pytestmark = pytest.mark.slow
+
 RELEASE = "0.11.0"
 
 
@@ -24,7 +26,6 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_every_stored_job_resumes_and_finishes(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):
