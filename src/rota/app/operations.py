@@ -665,12 +665,8 @@ class Operations:
         A job that asked for a cooldown keeps its own delay until you call `Job.retry`.
         Raises like `pause_limit`.
         """
-        store = self._core.admin_store
         stored = None if key is ... else admin.key_sizes.stored_key(key)
-        if not admin.pauses.resume(store, self._core.limit_registry, name, stored, self.now()):
-            return False
-        admin.queues.warn(f"resumed limit {name!r}, but {admin.pauses.DELAY_HINT}")
-        return True
+        return admin.pauses.resume(self._core.admin_store, self._core.limit_registry, name, stored, self.now())
 
     aresume_limit = async_variant(resume_limit)
 

@@ -51,9 +51,7 @@ def test_the_pause_of_a_limit_without_keys_ends_by_itself(clocked: Rota, clock: 
 
 
 @pytest.mark.all_stores
-def test_a_resume_lifts_a_cooldown_and_warns_that_its_job_keeps_its_delay(
-    clocked: Rota, caplog: pytest.LogCaptureFixture
-) -> None:
+def test_a_resume_lifts_a_cooldown_and_its_job_keeps_its_delay(clocked: Rota) -> None:
     @clocked.task(name="call", concurrency=Limit(1, key=lambda tenant, fails: tenant, name="api"))
     def call(tenant: str, fails: bool) -> None:
         if fails:
@@ -63,9 +61,7 @@ def test_a_resume_lifts_a_cooldown_and_warns_that_its_job_keeps_its_delay(
     clocked.drain()
     later = call.enqueue("a", False)
     assert clocked.drain() == []
-    caplog.clear()
     assert clocked.resume_limit("api", key="a")
-    assert "any job that asked for a cooldown keeps its own delay" in caplog.text
     assert [job.id for job in clocked.drain()] == [later.id]
 
 

@@ -178,7 +178,7 @@ create index rota_history_later on rota_history (reason);
 def test_each_migration_declares_whether_it_is_compatible_with_older_processes(kind: str) -> None:
     steps = queries.migrations(kind)
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
-    assert migrate.required_version(kind) == 40
+    assert migrate.required_version(kind) == 41
     sizes = dict.fromkeys(re.findall(r"create table (\w+)", "".join(text for _, _, text in steps)), 1)
     scripts = [migrate._transactional(text) for _, _, text in steps]  # a concurrent index is a step of its own
     assert not [lock for text in scripts for lock in locks(text, sizes) if lock.startswith("unknown")]
@@ -196,7 +196,7 @@ def test_a_compatible_migration_adds_no_requirement_to_the_writes_of_older_proce
         # The trigger that ends links, which their jobs do not have, and the privileges on that table.
         r"|create trigger rota_job_ended |create function rota_end_links\(|select set_config\('rota\.\w+_table'|do \$grants\$"
         # Its replacement by one that also marks envelopes, which a gate keeps from them.
-        r"|drop trigger rota_job_ended$|create or replace function rota_end_links\("
+        r"|create or replace function rota_end_links\("
         r"|create (or replace )?function rota_enqueue\(|alter function rota_enqueue set |do \$search_path\$"
         # Its replacement by one with a further optional parameter.
         r"|alter function rota_enqueue rename to |do \$privileges\$"
@@ -213,6 +213,8 @@ def test_a_compatible_migration_adds_no_requirement_to_the_writes_of_older_proce
         r"|drop table rota_(slots|tallies)$"
         # The trigger that refuses only a ticket that would break a sequence's order, with an error after which they try again.
         r"|create trigger rota_ticket_taken |create function rota_check_ticket\("
+        # The removal of what served only the releases before theirs.
+        r"|drop trigger |drop function rota_check_|create or replace function rota_track_debounced\("
         # The trigger that refuses them once they may no longer run.
         r"|create trigger rota_refuse_outdated |create function rota_check_worker\(",
         re.DOTALL,

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import psycopg
@@ -13,12 +14,12 @@ from rota.admin import where
 from rota.errors import StoreUnavailable
 from rota.stores.sql.retention import store as retention
 from stores.transactions.conftest import SCHEMA, Shop
+from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
 IMPATIENT = "-c lock_timeout=100ms"
 MANY = 101
-"""More sequences than a transaction takes advisory locks for."""
 
 
 def fan_out(shop: Shop, connection: object, tenant: str, sequences: int) -> list[Job[Any]]:
@@ -52,11 +53,28 @@ def test_more_sequences_take_no_more_entries_in_the_lock_table(postgres_shop: Sh
     with psycopg.connect(shop.url) as connection:
         counts = set()
         for tenant in "abc":
-            fan_out(shop, connection, tenant, MANY - 1)
-            counts.update(
-                connection.execute("select count(*) from pg_locks where pid = pg_backend_pid() and locktype = 'advisory'")
-            )
+            fan_out(shop, connection, tenant, MANY)
+            counts.update(connection.execute("select count(*) from pg_locks where pid = pg_backend_pid()"))
     assert len(counts) == 1
+
+
+def test_a_loop_over_sorted_names_does_not_deadlock_with_a_call_that_has_them_all(postgres_shop: Shop) -> None:
+    shop = postgres_shop
+    first, *others = sorted(["account:10", "account:9", "Zoe", "alice", "émile", "zora", "_", "a b"])
+
+    def enqueue_together() -> None:
+        with psycopg.connect(shop.url) as other, shop.app.together():
+            for name in reversed([first, *others]):
+                shop.send_receipt.using(connection=other, sequence=name).enqueue(2)
+
+    with ThreadPoolExecutor(1) as pool, psycopg.connect(shop.url, options=IMPATIENT) as loop:
+        shop.send_receipt.using(connection=loop, sequence=first).enqueue(1)
+        together = pool.submit(enqueue_together)
+        eventually(lambda: loop.execute("select 1 from pg_locks where not granted").fetchall())
+        for name in others:
+            shop.send_receipt.using(connection=loop, sequence=name).enqueue(1)
+    together.result()
+    assert sorted(shop.found()[1]) == [1] * 8 + [2] * 8
 
 
 def test_pruning_deletes_the_rows_of_unlocked_sequences(postgres_shop: Shop, monkeypatch: pytest.MonkeyPatch) -> None:

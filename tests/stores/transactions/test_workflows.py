@@ -174,7 +174,7 @@ def test_a_deadlock_between_sequences_names_its_cause(postgres_shop: Shop) -> No
         with ThreadPoolExecutor(2) as pool:
             [message] = filter(None, pool.map(enqueue, (first, second), "ba"))
     assert "deadlocked waiting for the sequence" in message
-    assert "in the same order" in message
+    assert "sorted(sequence_names)" in message
 
 
 @pytest.mark.slow

@@ -366,7 +366,7 @@ create table rota_limits (
     name text primary key,
     -- A number of jobs or a rate, in the notation of `rota.rules.limits.sizes`.
     size text not null,
-    -- The burst of a rate. It applies only while `size` equals `burst_for`, because Rota 0.11 changes `size` alone.
+    -- The burst of a rate. It applies only if `size` equals `burst_for`: Rota 0.11 may have changed `size` alone.
     burst integer,
     burst_for text
 );
@@ -637,16 +637,6 @@ end $count$;
 
 revoke execute on function rota_count_finished() from public;
 
--- Refuses to register a worker that predates schema version 14, once the store needs that version. Such a worker checks the
--- version only when its process opens the store, and not when it restarts in that process.
-create function rota_check_worker() returns trigger language plpgsql set search_path = pg_catalog, pg_temp as $check$ begin
-    perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
-    if (select max(needs) from ROTA_MIGRATIONS) >= 14 then
-        raise exception 'the store uses features of a newer Rota: install a newer Rota here';
-    end if;
-    return null;
-end $check$;
-
 -- Copies the outcome of a job that has ended into the links of its followers, and abandons or deletes its own links. If the job
 -- is not in `rota_history`, it was deleted or is not kept. The function writes no other job's row, so a transaction that
 -- finishes a job delays neither its followers nor their other parents.
@@ -657,7 +647,7 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
     envelope constant text := '%' || chr(31) || 'envelope' || chr(31) || '0';
     begin
     perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
-    select state, reason, result, sequence into ended from ROTA_HISTORY where id = old.id;
+    select state, reason, result into ended from ROTA_HISTORY where id = old.id;
     if old.key is not null or old.key_waiting then
         update ROTA_LINKS
         set stage = 'abandoned',
@@ -685,9 +675,6 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmap
         where job = old.id and stage <> 'abandoned' and name not like inbox_lock and not (stage = 'ended' and name like envelope);
         delete from ROTA_LINKS
         where ctid = any(array(select ctid from ROTA_LINKS where job = old.id and name like inbox_lock for update skip locked));
-    elsif old.sequence is not null and ended.sequence is null then
-        -- For workers of 0.11, which do not copy the column. Remove in the release after 0.12.
-        update ROTA_HISTORY set sequence = old.sequence where id = old.id;
     end if;
     return null;
 end $links$;
@@ -943,38 +930,13 @@ set search_path = pg_catalog, pg_temp set enable_seqscan = off set jit = off as 
         -- A new link makes `promote` supersede the job.
         update ROTA_LINKS set stage = 'new' where parent = new.id and n = 0 and stage = 'open';
         return null;
-    elsif tg_argv[0] = 'retried' then
-        -- For a retry by a process that does not know the column.
-        update ROTA_JOBS set debounce_key = old.debounce_key where id = old.id and debounce_key is null;
-        return null;
     end if;
-    -- For workers that do not know the column.
-    update ROTA_HISTORY set debounce_key = old.debounce_key where id = old.id and debounce_key is null;
     update ROTA_HISTORY
     set outdated = true
     where debounce_key = old.debounce_key and task = old.task and outdated is not true and state in ('failed', 'cancelled')
       and (created_at, id) < (old.created_at, old.id);
     return null;
 end $debounced$;
-
--- Keeps the order of a sequence while Rota 0.11 also enqueues into it. That release takes only advisory locks, so it does not
--- wait for a transaction that has locked `rota_sequence_locks` instead. This function takes the row lock for it, and refuses a
--- ticket that is out of date by then. On its own connections, 0.11 then tries again. Remove it in the release after 0.12, with
--- its trigger and the fragment `lock_sequences_for_0_11`.
-create function rota_check_ticket() returns trigger language plpgsql
-set search_path = pg_catalog, pg_temp set enable_seqscan = off set enable_bitmapscan = off set jit = off as $ticket$ begin
-    perform set_config('search_path', 'pg_catalog, ' || quote_ident(tg_table_schema) || ', pg_temp', true);
-    insert into ROTA_SEQUENCE_LOCKS values (new.sequence) on conflict (name) do update set name = excluded.name where false;
-    if exists (
-        select from ROTA_JOBS
-        where sequence = new.sequence and ticket >= new.ticket and changed_by is distinct from pg_current_xact_id()::text::bigint
-        union all
-        select from ROTA_HISTORY where sequence = new.sequence and ticket >= new.ticket and halt and state = 'failed'
-    ) then
-        raise serialization_failure using message = 'a newer Rota has just enqueued into the same sequence: try again';
-    end if;
-    return new;
-end $ticket$;
 
 create trigger rota_count_insert after insert on rota_history referencing new table as added
 for each statement execute function rota_count_finished();
@@ -987,9 +949,6 @@ create trigger rota_count_update after update on rota_history referencing old ta
 for each statement execute function rota_count_finished();
 
 create trigger rota_count_truncate after truncate on rota_history for each statement execute function rota_count_finished();
-
-create trigger rota_refuse_outdated after insert on rota_workers
-for each row when (new.supports is null) execute function rota_check_worker();
 
 -- However a job ends, its row is deleted.
 create trigger rota_job_ended after delete on rota_jobs
@@ -1007,13 +966,7 @@ for each row when (new.stage in ('new', 'ended', 'abandoned')) execute function 
 create trigger rota_debounced_ended after delete on rota_jobs
 for each row when (old.debounce_key is not null) execute function rota_track_debounced();
 
-create trigger rota_debounced_retried after delete on rota_history
-for each row when (old.debounce_key is not null) execute function rota_track_debounced('retried');
-
 -- Every query that requeues a running job sets `excused`.
 create trigger rota_debounced_requeued after update of excused on rota_jobs
 for each row when (new.debounce_key is not null and new.awaited and new.worker is null)
 execute function rota_track_debounced();
-
-create trigger rota_ticket_taken before update of ticket on rota_jobs
-for each row when (coalesce(current_setting('rota.sequences_locked', true), '') = '') execute function rota_check_ticket();

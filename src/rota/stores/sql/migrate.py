@@ -23,7 +23,7 @@ TABLE = """\
 create table if not exists rota_migrations (version integer primary key, name text not null, applied_at bigint not null);"""
 """Records which migrations have run. It is the only table that no migration creates."""
 
-LAST_RELEASE = 40
+LAST_RELEASE = 41
 """The schema version of the last release, whose workers must run beside those of this one. A migration shuts out older ones."""
 _TOO_OLD = "it is too old for this store: install a newer Rota there"
 
@@ -34,12 +34,13 @@ _DROP_TABLE = re.compile(r"drop table (\w+)")
 _CREATE_INDEX = re.compile(r"create (?:unique )?index \w+\s+on (\w+)")
 _CONCURRENT_INDEX = re.compile(r"^create index concurrently (\w+)\s+on (\w+)[^;]*;", re.MULTILINE)
 _CREATE_TRIGGER = re.compile(r"create trigger \w+ (?:before|after) [\w, ]+? on (\w+)")
-_DROP_TRIGGER = re.compile(r"drop trigger (\w+)$")
-"""Matches the drop of a trigger. A script may drop only a trigger that it creates again."""
+_DROP_TRIGGER = re.compile(r"drop trigger (\w+)")
+_DROP_TRIGGER_ON = re.compile(r"drop trigger \w+ on (\w+)")
+"""The form on Postgres, which names the table."""
 _FUNCTION = re.compile(
-    r"(?:create|create or replace|alter) function |revoke execute on function |select set_config\(|do \$\w+\$"
+    r"(?:create|create or replace|alter|drop) function |revoke execute on function |select set_config\(|do \$\w+\$"
 )
-"""Matches a statement that creates or changes a function, a call of `set_config`, or a `do` block."""
+"""Matches a statement that creates, changes or drops a function, a call of `set_config`, or a `do` block."""
 _CATALOG_ONLY = re.compile(
     r"alter table \w+\s+(?:add column (?!.*\bcheck\b)|alter column \w+ (?:set default|drop identity)|set \(|rename to "
     r"|replica identity |add constraint .* not valid$)|drop table "
@@ -136,11 +137,11 @@ def restore_tables(run: RunQuery, execute_sql: Callable[[str], None], dialect: s
     dropped = dropped_tables(run, dialect)
     if not dropped:
         return []
-    # Collect the statements of all migrations that have run. Of a trigger that was replaced, keep only the last version.
+    # Collect the statements of all migrations that have run. Leave out the triggers that a later statement has dropped.
     statements: list[str] = []
     for statement in _statements(dialect, _stored_version(run)):
-        if replaced := _DROP_TRIGGER.match(statement):
-            statements = [each for each in statements if not each.startswith(f"create trigger {replaced[1]} ")]
+        if trigger := _DROP_TRIGGER.match(statement):
+            statements = [each for each in statements if not each.startswith(f"create trigger {trigger[1]} ")]
         statements.append(statement)
     # Renamed tables come last: SQLite renames a table only once no trigger refers to a missing table.
     for name in sorted(dropped, key=lambda name: name in _RENAMED.values()):
@@ -354,7 +355,7 @@ def locked_tables(dialect: str, after: int) -> dict[str, bool]:
 
 def table_of(statement: str) -> str | None:
     """Return the table that a statement locks, or `None` if this is not a kind of statement that is known to lock one."""
-    for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _MODIFY_TABLE):
+    for pattern in (_CREATE_INDEX, _CREATE_TRIGGER, _DROP_TRIGGER_ON, _MODIFY_TABLE):
         if found := pattern.match(statement):
             return found[1]
     return None

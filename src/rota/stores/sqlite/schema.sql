@@ -323,7 +323,7 @@ create table rota_limits (
     name text primary key,
     -- A number of jobs or a rate, in the notation of `rota.rules.limits.sizes`.
     size text not null,
-    -- The burst of a rate. It applies only while `size` equals `burst_for`, because Rota 0.11 changes `size` alone.
+    -- The burst of a rate. It applies only if `size` equals `burst_for`: Rota 0.11 may have changed `size` alone.
     burst integer,
     burst_for text
 );
@@ -518,13 +518,6 @@ create trigger rota_count_update after update of queue, task, state on rota_hist
     on conflict (queue, task, state) do update set jobs = jobs + 1, oldest = min(oldest, excluded.oldest);
 end;
 
--- Refuses to register a worker that predates schema version 14, once the store needs that version. Such a worker checks the
--- version only when its process opens the store, and not when it restarts in that process.
-create trigger rota_refuse_outdated after insert on rota_workers when new.supports is null begin
-    select raise(abort, 'the store uses features of a newer Rota: install a newer Rota here')
-    where (select max(needs) from rota_migrations) >= 14;
-end;
-
 -- Copies the outcome of a job that has ended into the links of its followers, and abandons or deletes its own links. However a
 -- job ends, its row is deleted. If it is not in `rota_history` then, it was deleted or is not kept.
 create trigger rota_job_ended after delete on rota_jobs when old.awaited or old.waits is not null begin
@@ -550,22 +543,14 @@ create trigger rota_job_ended after delete on rota_jobs when old.awaited or old.
       and coalesce((select state = 'cancelled' from rota_history where id = old.id), old.cancelling);
     delete from rota_links
     where job = (select old.id where not exists (select 1 from rota_history where id = old.id)) and stage <> 'abandoned';
-    update rota_history set sequence = old.sequence where id = old.id and old.sequence is not null;
 end;
 
--- Marks the earlier unsuccessful jobs of a debounce key as `outdated`. The first statement copies `debounce_key` for a worker
--- that does not know the column.
+-- Marks the earlier unsuccessful jobs of a debounce key as `outdated`.
 create trigger rota_debounced_ended after delete on rota_jobs when old.debounce_key is not null begin
-    update rota_history set debounce_key = old.debounce_key where id = old.id and debounce_key is null;
     update rota_history
     set outdated = true
     where debounce_key = old.debounce_key and task = old.task and outdated is not true and state <> 'succeeded'
       and (created_at, id) < (old.created_at, old.id);
-end;
-
--- Copies `debounce_key` for a process that retries a job and does not know the column.
-create trigger rota_debounced_retried after delete on rota_history when old.debounce_key is not null begin
-    update rota_jobs set debounce_key = old.debounce_key where id = old.id and debounce_key is null;
 end;
 
 -- Lets a later job of its key supersede a debounced job that is requeued: `promote` does so for a link in the stage `new`.

@@ -14,10 +14,6 @@ for _, partition in ipairs(partitions) do
     call('ZREM', PARTITION_PAUSES, partition)
   end
 end
--- A worker of 0.11 prunes a partition without its entry in PARTITION_PAUSES.
-for _, partition in ipairs(call('ZRANGEBYSCORE', PARTITION_PAUSES, '-inf', now, 'LIMIT', 0, limit)) do
-  if call('HEXISTS', partition_key(partition), 'paused_until') == 0 then call('ZREM', PARTITION_PAUSES, partition) end
-end
 for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   if Partitions.clock_was_set_back(name) then Partitions.recheck_limit(name) end
 end

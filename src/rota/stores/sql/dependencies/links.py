@@ -431,7 +431,8 @@ def _join_sequences(sequences: Mapping[str, str]) -> Queries[list[NewLink]]:
         raise StoreUnavailable(
             f"your transaction deadlocked waiting for {which}, which another transaction has enqueued into while it waits for "
             "yours: roll yours back and run it again. A transaction locks each sequence that it enqueues into until it ends, "
-            "so enqueue into sequences in the same order everywhere, or all in one `app.together()` block"
+            "so enqueue all its jobs in one `app.together()` block, or in the order of `sorted(sequence_names)`, which is the "
+            "order in which such a block or `enqueue_many` locks them"
         ) from error
     if isolation not in ("read committed", "read uncommitted"):
         raise ConfigError(

@@ -1,10 +1,11 @@
 -- The sizes of single keys of limits, the bursts of overrides, and the rechecks that follow a caller's commit.
 
 -- fragment: own_burst
--- The burst of an override, or null. A process of 0.11 replaces `size` alone, and the burst then no longer applies.
+-- The burst of an override, or null. A burst does not apply to a size that Rota 0.11 has stored over its own.
 case when burst_for = size then burst end
 
 -- fragment: set_size
+-- The workers of 0.12 read `burst_for` too.
 size = excluded.size, burst = excluded.burst, burst_for = excluded.burst_for
 
 -- fragment: key_size

@@ -145,17 +145,6 @@ local function index_version(id, job, waiting)
   end
 end
 
--- Add a job to LISTENERS. A process of an older release can leave stale entries there. To remove them over time, each call also
--- checks one random entry.
-local function index_listener(id)
-  local other_id = call('HRANDFIELD', LISTENERS)
-  if other_id and not indexed[other_id] then
-    local other = load(other_id)
-    if not (other and other[LISTENING] and other[STATE] == 'scheduled') then call('HDEL', LISTENERS, other_id) end
-  end
-  call('HSET', LISTENERS, id, '')
-end
-
 -- Debouncing. Among the jobs with one debounce key, the job with the newest arguments runs last; see `rota.stores.base.keys`.
 local Debounce = {}
 
@@ -269,7 +258,7 @@ local function index_job(id, job)
     notify()
   elseif state == 'scheduled' then
     add(SCHEDULED, job[DUE], id)
-    if job[LISTENING] then index_listener(id) end
+    if job[LISTENING] then call('HSET', LISTENERS, id, '') end
     -- Wake idle workers if this job is the next to become due. If another job is due first, the workers read their timers again
     -- at that job's due time. A job that has an expiry time or is due NEVER always wakes the workers.
     if not should_notify and (job[EXPIRES] or job[DUE] >= NEVER or call('ZCOUNT', SCHEDULED, now + 1, job[DUE]) == 0) then

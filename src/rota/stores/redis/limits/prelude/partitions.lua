@@ -176,7 +176,7 @@ local KEY_SIZES = base .. ':key_sizes'
 local has_key_sizes
 
 -- The own bursts of overrides: [size as text, burst] by partition. The key of a whole limit is empty. A burst applies only to
--- the size that it was set with, because a process of 0.11 changes a size without it.
+-- the size that it was set with, because Rota 0.11 may have stored another size without it.
 local BURSTS = base .. ':bursts'
 
 -- Return the own burst of an override that has this size, or nil.
