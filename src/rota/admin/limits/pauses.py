@@ -23,7 +23,7 @@ from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.values import Redactor
 
 DELAY_HINT = (
-    "any job that asked for a cooldown keeps its own delay: find it with rota jobs --status scheduled, "
+    "if a job asked for a cooldown, it keeps its own delay: find it with rota jobs --status scheduled, "
     "and start it with rota jobs retry"
 )
 """Follows the report of a resume."""

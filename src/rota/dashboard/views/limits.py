@@ -204,7 +204,7 @@ def resume(page: Page) -> Response:
     if not pauses.resume(page.store, registry, name, target.key, page.app.now()):
         return page.redirect("limits", f"There was no pause or cooldown of {target.subject}.", succeeded=False)
     page.audit("resume", f"resumed {target.subject}")
-    return page.redirect("limits", f"Resumed {target.subject}, but {pauses.DELAY_HINT}.")
+    return page.redirect("limits", f"Resumed {target.subject}. {pauses.DELAY_HINT.capitalize()}.")
 
 
 def _target(page: Page, name: str) -> pauses.Target:
