@@ -112,3 +112,55 @@ def test_each_release_runs_the_stored_schedule_of_the_other_with_its_inherited_o
         assert [each.inherited for each in app.schedules()] == [
             ("queue", "priority", "expires", "fair", "key", "key_until", "replace")
         ]
+
+
+KEYED = """
+import os
+from contextlib import suppress
+from rota import Rota, current_job
+
+app = Rota({url!r})
+
+def charge(api_key: str, amount: int) -> int:
+    return amount
+
+def decline(api_key: str) -> None:
+    raise ValueError
+
+@app.task(name="order")
+def order() -> None:
+    job = current_job()
+    with suppress(ValueError):
+        job.step("decline", decline, os.environ["SHOP_KEY"])
+    job.step("charge", charge, os.environ["SHOP_KEY"], int(os.environ["SHOP_AMOUNT"]))
+    job.receive("approval")
+"""
+
+
+@pytest.mark.parametrize(
+    ("saved_by", "replayed_by", "change", "status"),
+    [
+        ("new", "new", {"SHOP_KEY": "rotated"}, "succeeded"),
+        ("new", "old", {}, "succeeded"),
+        ("new", "old", {"SHOP_AMOUNT": "900"}, "failed"),
+        ("old", "new", {}, "succeeded"),
+        ("old", "new", {"SHOP_KEY": "rotated"}, "failed"),
+    ],
+)
+def test_each_release_compares_the_steps_with_a_credential_that_the_other_saved(
+    release, tmp_path, saved_by, replayed_by, change, status
+):
+    def drain(version, change):
+        environment = os.environ | {"SHOP_KEY": "first", "SHOP_AMOUNT": "100"} | change
+        if version == "old":
+            environment["PYTHONPATH"] = str(release)
+        subprocess.run([sys.executable, "-c", "import keyed; keyed.app.drain()"], check=True, cwd=tmp_path, env=environment)
+
+    (tmp_path / "keyed.py").write_text(KEYED.format(url=f"sqlite:///{tmp_path}/jobs.db"))
+    program = runpy.run_path(str(tmp_path / "keyed.py"))
+    with program["app"]:
+        job = program["order"].enqueue()
+        drain(saved_by, {})
+        assert job.signal("approval")
+        drain(replayed_by, change)
+        assert job.refresh().status == status

@@ -9,7 +9,7 @@ from contextlib import suppress
 from typing import Any
 
 
-def read_signature(function: Callable[..., Any]) -> inspect.Signature:
+def read_signature(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
     """Like `inspect.signature`, but an annotation may name what is imported only under `TYPE_CHECKING`, or defined later.
 
     Since Python 3.14, reading a signature evaluates its annotations. Those that fail become forward references here.
@@ -17,8 +17,8 @@ def read_signature(function: Callable[..., Any]) -> inspect.Signature:
     if sys.version_info >= (3, 14):
         from annotationlib import Format
 
-        return inspect.signature(function, annotation_format=Format.FORWARDREF)
-    return inspect.signature(function)
+        return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)
+    return inspect.signature(function, follow_wrapped=follow_wrapped)
 
 
 def read_annotations(owner: Any) -> dict[str, Any]:

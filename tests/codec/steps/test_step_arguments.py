@@ -6,7 +6,8 @@ from dataclasses import dataclass, field, make_dataclass
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
-from functools import partial
+from functools import partial, wraps
+from typing import NamedTuple
 from uuid import UUID
 
 import attrs
@@ -255,3 +256,42 @@ def test_the_default_of_every_record_counts_towards_the_largest_argument():
     row = make_dataclass("Row", [("sizes", tuple, (0,) * 97)])
     # The list is 1 value, and a row is 100: itself, an empty tuple, and the default with its members.
     assert [digest([row(())] * rows) == digest(object()) for rows in (99, 100)] == [False, True]
+
+
+@dataclass
+class Settings:
+    stripe_api_key: str | None = None
+    region: str = "eu"
+
+
+class Login(NamedTuple):
+    password: str
+    user: str
+
+
+def charge(api_key, customer): ...
+
+
+@pytest.mark.parametrize(
+    "call",
+    [
+        lambda key, work: StepArguments(charge, [key, work], {}),
+        lambda key, work: StepArguments(partial(charge, api_key=key), [], {"customer": work}),
+        lambda key, work: StepArguments(print, [[Settings(key, work)]], {}),
+        lambda key, work: StepArguments(print, [Login(key, work)], {}),
+        lambda key, work: StepArguments(print, [], {"headers": {"X-Api-Key": key, "To": work}}),
+    ],
+)
+def test_a_credential_may_change_and_nothing_else(call):
+    _, saved = split_digest(with_digest("1", call("old", "ann").digest))
+    assert [call(*each).match(saved) for each in (("new", "ann"), ("old", "bob"), ("new", "bob"))] == [True, False, False]
+    assert len(call("new", "bob").changed(saved)) == 1
+
+
+def test_values_that_may_identify_the_work_are_no_credentials():
+    names = "idempotency_key page_token session_id token token_count secret authorization api_key_id password_hash new_password"
+    assert [name for name in names.split() if StepArguments(print, [], {name: "a"}).match(digest(**{name: "b"}))] == []
+    assert not StepArguments(print, [], {"reset_password": True}).match(digest(reset_password=False))
+
+    supplies_the_key = wraps(charge)(lambda *args: charge("key", *args))
+    assert not StepArguments(supplies_the_key, ["bob"], {}).match(StepArguments(supplies_the_key, ["ann"], {}).digest)

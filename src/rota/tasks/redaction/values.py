@@ -11,6 +11,7 @@ from itertools import zip_longest
 from types import UnionType
 from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
+from rota._utils.redaction import letters_of
 from rota._utils.signatures import read_annotations, read_signature
 from rota.codec.pending import readable_payload
 from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
@@ -77,7 +78,7 @@ class Redactor:
 
     def __init__(self, tasks: Mapping[str, DeclaredTask] | None = None, words: Iterable[str] = ()) -> None:
         self._tasks = declared = {} if tasks is None else tasks
-        self._words = letters = [_letters(word) for word in (*SECRET_WORDS, *words)]
+        self._words = letters = [letters_of(word) for word in (*SECRET_WORDS, *words)]
         self.has_own_words = len(self._words) > len(SECRET_WORDS)
         if not all(self._words):
             raise ConfigError(f"redact={words!r}: each word needs a letter or a digit")
@@ -173,8 +174,8 @@ class Redactor:
         """Return whether a value under this key is hidden. A text's `tokens` are not, nor a number such as `max_tokens`."""
         if (words := self._secret_words(key)) != ["token"]:
             return bool(words)
-        is_count = isinstance(value, int | float | None) and _TOKEN_COUNT.search(_letters(key))
-        return not is_count and _letters(key) != "tokens"
+        is_count = isinstance(value, int | float | None) and _TOKEN_COUNT.search(letters_of(key))
+        return not is_count and letters_of(key) != "tokens"
 
     def hides_keys(self, limit: str) -> bool:
         """Return whether a limit's partition keys may be made from a secret. With a job at hand, use `JobSecrets`."""
@@ -333,23 +334,19 @@ def _own_metadata(job: JobRow | NewJob | Claimed) -> dict[str, str]:
     return {name: value for name, value in metadata.items() if not _TRACE_FIELD.fullmatch(name)}
 
 
-def _letters(text: str) -> str:
-    return "".join(filter(str.isalnum, text.casefold()))
-
-
 def _ascii_letters(text: str) -> str:
-    """Like `_letters`, but much faster, and only for those in ASCII."""
+    """Like `letters_of`, but much faster, and only for those in ASCII."""
     return text.encode(errors="ignore").lower().translate(None, _NOT_ALPHANUMERIC).decode()
 
 
 def _has_word(key: str, word: str) -> bool:
-    """Return whether a word of the key ends with this one, which is given as `_letters`. `PGPASSWORD` marks no start."""
-    if word not in _letters(key):
+    """Return whether a word of the key ends with this one, which is given as `letters_of`. `PGPASSWORD` marks no start."""
+    if word not in letters_of(key):
         return False
     forms = tuple(word + each for each in _ENDINGS)
     seen = ""
     for at, letter in enumerate(key):
-        seen = seen[-len(word) - 10 :] + _letters(letter)
+        seen = seen[-len(word) - 10 :] + letters_of(letter)
         if seen.endswith(forms) and _ends_word(letter, key[at + 1 : at + 3]):
             return True
     return False
