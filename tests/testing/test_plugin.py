@@ -342,6 +342,10 @@ def test_forgotten(db):
         send_receipt.using(connection=session).enqueue(1)
         assert_enqueued(send_receipt, 1)
 
+def test_forgotten_limit(db, rota_app):
+    with Session() as session, rota_app.within(session):
+        rota_app.set_limit("api", 2)
+
 def test_committed(db):
     with Session.begin() as session:
         send_receipt.using(connection=session).enqueue(1)
@@ -357,7 +361,8 @@ class TestCase(unittest.TestCase):
         self.session.close()
 """
     result = run_apart(project, DATABASE + tests)
-    result.assert_outcomes(passed=3, failed=1)
+    result.assert_outcomes(passed=3, failed=2)
+    result.stdout.fnmatch_lines(["the change of the limit 'api', made at *test_shop.py:*discarded*"])
     result.stdout.fnmatch_lines(["*_ test_forgotten _*", "job * (tasks.send_receipt), enqueued at *test_shop.py:*discarded*"])
 
 

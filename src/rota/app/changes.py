@@ -80,7 +80,8 @@ def joined_store(
             cancel(*running)
 
     try:
-        joined = store_for_changes(store, connection, None if scope is None else scope.loop, cancel_running)
+        loop = None if scope is None else scope.loop
+        joined = store_for_changes(store, connection, loop, cancel_running, client.test_transactions)
         if has_callbacks and joined is not store and adapter.native.in_atomic_block:
             adapter.after_commit(JoinedChange(ids or ()))
         return joined

@@ -12,6 +12,10 @@ from rota._utils.clock import Micros
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError, NotSupported, StoreError
 from rota.model import Changed, Edit, Inserted, Lost, NewJob, State, Transition
+from rota.model.lasting_keys import LastingKey
+from rota.model.limits import KeySize
+from rota.model.states import TRANSITIONS
+from rota.rules.limits.sizes import Size
 from rota.stores.base import Store
 from rota.stores.base.dialect import Dialect, Params, Queries, QueryCall, Row, Statement
 from rota.stores.base.waiter import Waiter
@@ -19,12 +23,14 @@ from rota.stores.shared.chunks import chunked
 from rota.stores.sql.database import Database, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
 from rota.stores.sql.insert import add_detached
+from rota.stores.sql.rows import as_json
 from rota.stores.sql.store import SqlStore
 from rota.stores.sql.transactional import lock_queries
 from rota.stores.sqlite.database import run_call
 from rota.stores.sqlite.queries import Cursor
 from rota.stores.transactions import achecked_dialect, any_adapter, checked_dialect
 from rota.stores.transactions.adapter import Activity, TwoWayAdapter
+from rota.stores.transactions.uncommitted import Observer, Uncommitted
 
 if TYPE_CHECKING:
     import asyncio
@@ -37,7 +43,11 @@ class CannotJoin(Exception):
 
 
 def store_for_changes(
-    store: Store, connection: object, loop: asyncio.AbstractEventLoop | None, cancel_running: Callable[[list[str]], None]
+    store: Store,
+    connection: object,
+    loop: asyncio.AbstractEventLoop | None,
+    cancel_running: Callable[[list[str]], None],
+    observer: Observer | None,
 ) -> Store:
     """Return a view of `store` that changes jobs inside the connection's transaction. This function blocks.
 
@@ -58,6 +68,7 @@ def store_for_changes(
         raise NotSupported(f"the store {store.url} cannot change jobs in your transaction")
     view = _ChangingStore(store, lambda: connection, loop)
     view.cancel_running = cancel_running
+    view.observer = observer
     return cast(Store, view) if view.begin() else store
 
 
@@ -113,9 +124,10 @@ class _HasRunningJobs(Exception):
 
 
 class _ChangingStore(JoinedStore):
-    """The view that `store_for_changes` returns."""
+    """The view that `store_for_changes` returns. It notes each change, so that one that is never committed is reported."""
 
     cancel_running: Callable[[list[str]], None]
+    observer: Observer | None
 
     def change(
         self, move: Transition, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()
@@ -124,11 +136,36 @@ class _ChangingStore(JoinedStore):
         # `only` lists the states in which a job may be changed. If it is empty, any state will do.
         if running and move is Transition.CANCEL and (not only or State.RUNNING in only):
             self.cancel_running(running)
+        self._note_jobs(move, [each.id for each in changed if each.after != each.before])
         return changed
 
     def edit(self, edit: Edit, ids: Sequence[str], now: Micros | None = None, only: Collection[State] = ()) -> list[Changed]:
         changed, _ = self._except_running(partial(super().edit, edit, now=now, only=only), ids)
+        states = set(TRANSITIONS[Transition.EDIT]).intersection(only or State)
+        self._note_jobs(Transition.EDIT, [each.id for each in changed if each.before in states])
         return changed
+
+    def set_limit(self, name: str, size: Size | None, now: Micros | None = None) -> None:
+        super().set_limit(name, size, now)
+        self._note(f"the change of the limit {name!r}", ("overrides", {}))
+
+    def set_key_sizes(self, sizes: Sequence[KeySize], now: Micros | None = None) -> None:
+        super().set_key_sizes(sizes, now)
+        if sizes:
+            entries = as_json([(each.name, each.key) for each in sizes])
+            self._note(f"the change of the limit {sizes[0].name!r}", ("find_key_sizes", {"entries": entries}))
+
+    def delete_key(self, key: LastingKey) -> None:
+        super().delete_key(key)
+        self._note(f"the release of a key of {key.task}", ("find_keys", {"entries": as_json([key.name]), "now": 0}))
+
+    def _note_jobs(self, move: Transition, ids: Sequence[str]) -> None:
+        if ids:
+            self._note(f"a change to jobs ({move})", ("get", {"ids": ids[:1]}))
+
+    def _note(self, subject: str, probe: QueryCall) -> None:
+        if (transaction := self._joined.follow(in_test=self.observer is not None)) is not None:
+            transaction.add_change(subject, probe, self.dialect(), self.observer)
 
     def _except_running(
         self, change: Callable[[Sequence[str]], list[Changed]], ids: Sequence[str]
@@ -248,6 +285,12 @@ class _JoinedDatabase:
             return True
         activity = self._on_loop(adapter.aactivity) if _is_async(adapter) else adapter.activity()
         return activity is not Activity.NONE
+
+    def follow(self, *, in_test: bool) -> Uncommitted | None:
+        adapter = any_adapter(self._connection())
+        if _is_async(adapter):
+            return cast("Uncommitted | None", self._on_loop(partial(adapter.afollow, in_test=in_test)))
+        return cast("Uncommitted | None", self.on_connection(partial(adapter.follow, in_test=in_test)))
 
     def savepoint(self) -> Any:
         """Return the innermost savepoint of a SQLAlchemy connection, or `None` for another driver."""

@@ -1,4 +1,4 @@
-"""Follows the jobs, messages and signals in a caller's transaction, and reports any that are discarded by accident.
+"""Follows the jobs, messages, signals and changes in a caller's transaction, and reports any that are discarded by accident.
 
 There are two kinds of accident. One is the commit of a failed transaction. The other is a transaction that ends with no commit,
 no explicit rollback and no exception in flight. The first kind raises. The second gets only a warning: a close is a legal way
@@ -21,9 +21,10 @@ from functools import cache
 from typing import Any, Protocol
 from weakref import WeakKeyDictionary, ref
 
+from rota._utils.ids import new_id
 from rota._utils.modules import imported_module
 from rota.errors import ConfigError
-from rota.stores.base.dialect import Dialect, Queries
+from rota.stores.base.dialect import Dialect, Queries, QueryCall
 
 log = logging.getLogger("rota")
 
@@ -40,7 +41,10 @@ _IN_ERROR = 3
 """libpq's status of a failed transaction."""
 
 Stored = tuple[str, str | None, int]
-"""Identifies a job as `(id, None, 0)`, or a link as `(job id, name, number)`. A message or signal is stored as a link."""
+"""Identifies a job as `(id, None, 0)`, or a link as `(job id, name, number)`. A message or signal is stored as a link.
+
+What a change has written is `(its id, None, a hash of its rows)`.
+"""
 
 DELIBERATE = object()
 """The cause of a close that is meant to discard every job."""
@@ -76,12 +80,12 @@ class Observer(Protocol):
 
 @dataclass(slots=True)
 class Write:
-    """One call that added jobs, a message or a signal to a transaction."""
+    """One call that added jobs, a message, a signal or a change to a transaction."""
 
     subject: str
-    """The jobs' task, or a description of the message or signal."""
+    """The jobs' task, or a description of the message, signal or change."""
     id: str
-    """The id of the first job, or of the recipient."""
+    """The id of the first job, or of the recipient. A change has one of its own."""
     link: str | None
     """The stored name of the message or signal."""
     line: str
@@ -90,6 +94,8 @@ class Write:
     savepoint: object = None
     handling: tuple[object, ...] = ()
     """Identifies the exceptions that were being handled when the write was made."""
+    probe: QueryCall | None = None
+    """For a change, a query whose rows show it."""
 
     def is_accident(self, cause: object) -> bool:
         """Return whether a close with this cause discards the write by accident.
@@ -100,6 +106,8 @@ class Write:
         return cause is None or cause in self.handling
 
     def __str__(self) -> str:
+        if self.probe is not None:
+            return f"{self.subject}, made at {self.line},"
         if self.link is None:
             return f"job {self.id} ({self.subject}), enqueued at {self.line},"
         return f"{self.subject} to job {self.id}, sent at {self.line},"
@@ -154,7 +162,21 @@ class Uncommitted:
         if observer is not None:
             observer.enqueued(self, ())
 
-    def _add(self, subject: str, id: str, link: str | None, dialect: Dialect, observer: Observer | None) -> None:
+    def add_change(self, subject: str, probe: QueryCall, dialect: Dialect, observer: Observer | None) -> None:
+        """Note a change to a limit, a key, a schedule or jobs. `probe` reads the rows that it has changed."""
+        self._add(subject, new_id(), None, dialect, observer, probe)
+        if observer is not None:
+            observer.enqueued(self, ())
+
+    def _add(
+        self,
+        subject: str,
+        id: str,
+        link: str | None,
+        dialect: Dialect,
+        observer: Observer | None,
+        probe: QueryCall | None = None,
+    ) -> None:
         self.calls.append(
             Write(
                 subject=subject,
@@ -165,6 +187,7 @@ class Uncommitted:
                 observer=observer,
                 savepoint=self.savepoint,
                 handling=_handled_exceptions(),
+                probe=probe,
             )
         )
         if imported_module("flask", "g", "got_request_exception", "request_finished"):
@@ -188,16 +211,20 @@ class Uncommitted:
         self.end(discarded=True)
 
     def visible_queries(self) -> Queries[set[Stored]]:
-        """Yield queries, and return the remembered jobs, messages and signals that the connection can see.
+        """Yield queries, and return the remembered jobs, messages, signals and changes that the connection can see.
 
         Messages and signals are looked up by job and name, so the result includes earlier ones with the same name.
         """
-        ids = [write.id for write in self.calls if write.link is None]
+        ids = [write.id for write in self.calls if write.link is None and write.probe is None]
         jobs = yield "get", {"ids": ids}
         seen: set[Stored] = {(id, None, 0) for id, *_ in jobs}
         for job, link in {(write.id, write.link) for write in self.calls if write.link is not None}:
             links = yield "wait_links", {"job_id": job, "name": link}
             seen.update((job, link, number) for number, _ in links)
+        for write in self.calls:
+            if write.probe is not None:
+                rows = yield write.probe
+                seen.add((write.id, None, hash(frozenset(map(repr, rows)))))
         return seen
 
     def report_among(self, discarded: set[Stored], cause: object) -> None:
@@ -285,9 +312,11 @@ def _identity(error: BaseException) -> object:
 
 
 def _calling_line() -> str:
-    """Return the file and line of the innermost frame that is outside `_LIBRARIES`."""
+    """Return the file and line of the innermost frame that is outside `_LIBRARIES`. A helper thread has none."""
     frame = sys._getframe(1)
-    while frame.f_back is not None and str(frame.f_globals.get("__name__")).partition(".")[0] in _LIBRARIES:
+    while str(frame.f_globals.get("__name__")).partition(".")[0] in _LIBRARIES:
+        if frame.f_back is None:
+            return "an unknown line"
         frame = frame.f_back
     return f"{frame.f_code.co_filename}:{frame.f_lineno}"
 

@@ -19,6 +19,12 @@ select :now, {schedule_columns}
 from (select 1) as once
 left join rota_schedules on task = :task and name = :name
 
+-- name: schedule_rows
+-- Whatever is stored under one schedule's name, without a lock.
+select (select data || '' from rota_stored_schedules where task = :task and name = :name), {schedule_columns}
+from (select 1) as once
+left join rota_schedules on task = :task and name = :name
+
 -- name: lock_stored_schedule
 -- Lock a stored schedule and return it. The update changes nothing, but takes the lock. In a caller's SQLite transaction, a
 -- write must come before any read.
