@@ -1,10 +1,12 @@
-"""A server that may evict jobs refuses enqueues from outside a worker."""
+"""A server that may evict jobs refuses new jobs and schedules from outside a worker."""
 
 import asyncio
 
 import pytest
 
-from rota import ConfigError, Rota
+from rota import ConfigError, Every, Rota, StoreUnavailable
+from rota.admin.transfer import move
+from support.fault_proxy import FaultProxy
 from support.redis_servers import serving
 
 
@@ -38,3 +40,36 @@ def test_allow_eviction_accepts_the_risk_and_running_jobs_can_always_enqueue(ser
         child = app.task(name="child")(lambda: None)
         app.task(name="parent")(lambda: child.enqueue().id)
         assert [str(each) for each in app.drain()] == ["ran parent", "ran child"]
+
+
+def test_a_schedule_is_refused_but_can_be_deleted(server):
+    with Rota(server.url(), allow_eviction=True) as earlier:
+        earlier.task(name="invoice")(lambda: None).save_schedule(Every("1h", name="old"))
+    with Rota(server.url()) as app:
+        with pytest.raises(ConfigError, match="set it to noeviction"):
+            app.task(name="invoice")(lambda: None).save_schedule(Every("1h", name="new"))
+        assert (app.delete_schedule("invoice", "old"), app.schedules()) == (True, [])
+
+
+def test_a_move_is_refused_before_the_source_is_locked(server, tmp_path):
+    with Rota(source := f"sqlite:///{tmp_path}/jobs.db") as app:
+        app.send("invoice")
+        with pytest.raises(ConfigError, match="set it to noeviction"):
+            move(source, server.url())
+        app.send("invoice")
+    assert move(source, server.url(allow_eviction="true")).total == 2
+    assert move(server.url(), f"sqlite:///{tmp_path}/safe.db").total == 2
+
+
+def test_the_check_adds_no_timeout_while_the_server_hangs(server):
+    def timeouts(call):
+        links = []
+        proxy.on_connect = lambda link: (links.append(link), link.silence())
+        with pytest.raises(StoreUnavailable):
+            call()
+        return len(links)
+
+    with FaultProxy.before(server.url()) as proxy, Rota(proxy.url, connect_timeout=0.1, reply_timeout=0.1) as app:
+        task = app.task(name="invoice")(lambda: None)
+        calls = (task.enqueue, lambda: asyncio.run(task.aenqueue()), lambda: task.using(key="k").post("note"))
+        assert list(map(timeouts, calls)) == [timeouts(app.jobs)] * 3

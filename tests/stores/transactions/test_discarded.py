@@ -21,6 +21,7 @@ from sqlalchemy.ext.asyncio import AsyncSession
 from sqlalchemy.orm import Session
 from starlette.testclient import TestClient
 
+from rota import Every
 from rota.errors import ConfigError, JobNotFound, StoreUnavailable
 from rota.testing import fresh_store
 from stores.transactions.conftest import Shop
@@ -64,6 +65,41 @@ def test_a_job_enqueued_after_the_commit_is_reported(shop: Shop, on: Any, report
     assert "(late), enqueued at " in report
     assert "drivers.py:" in report
     assert shop.found() == ([], [1])
+
+
+@WATCHED
+@pytest.mark.slow(unless="^aiosqlite|^psycopg$")
+def test_changes_after_the_commit_are_reported(shop: Shop, on: Any, reports: Reports) -> None:
+    app = shop.app
+
+    async def use(own: Own) -> None:
+        async def change(owner: object, method: str, *args: object) -> None:
+            if own.blocking:
+                with app.within(own.connection):
+                    getattr(owner, method)(*args)
+            else:
+                async with app.within(own.connection):
+                    await getattr(owner, f"a{method}")(*args)
+
+        await change(app, "release_key", "send_receipt", "committed")
+        await call(own, "commit")
+        await change(app, "set_limit", "api", 2)
+        await change(app, "set_limits", "plans", {7: 2})
+        await change(app, "release_key", "late", "discarded")
+        await change(shop.send_receipt, "save_schedule", Every("1h", name="hourly"), 1)
+        await change(job, "cancel")
+        await call(own, "close")
+
+    job = shop.send_receipt.using(key="committed", key_until="forever").enqueue(1)
+    app.named("late").using(key="discarded", key_until="forever").enqueue()
+    on(use)
+    assert [report.partition(", made ")[0] for report in reports()] == [
+        "the change of the limit 'api'",
+        "the change of the limit 'plans'",
+        "the release of a key of late",
+        "the change of the schedule 'hourly' of send_receipt",
+        "a change to jobs (cancel)",
+    ]
 
 
 def test_closing_a_generator_does_not_excuse_a_missing_commit(sqlite_shop: Shop, reports: Reports) -> None:

@@ -23,7 +23,7 @@ class Lifecycle(Capable, Protocol):
         """
 
     def check_keeps_jobs(self) -> None:
-        """Raise `ConfigError` if the server is set to delete jobs. Rota calls this before it enqueues, until a call passes."""
+        """Raise `ConfigError` if the server is set to delete jobs. Rota calls this before it stores any, until one passes."""
         return
 
     @abstractmethod
