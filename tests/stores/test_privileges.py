@@ -10,8 +10,10 @@ from pathlib import Path
 import psycopg
 import pytest
 
-from rota import Abandon, Every, Limit, Rota, State, StoreError, current_job
+from rota import Abandon, Every, Limit, Rota, State, StoreError, StoreUnavailable, current_job
 from rota.admin.transfer import move
+from rota.stores.postgres import indexes, migrate
+from support.newer_schema import GO_ON, newer
 from support.postgres_servers import PostgresServer
 from support.redis_servers import serving
 from support.workers import eventually, working
@@ -123,6 +125,30 @@ def test_the_documented_grants_are_enough(
         assert ("permission denied" in caplog.text) == bool(withheld)
         assert move(f"{owner}&schema=jobs", f"sqlite:///{tmp_path}/jobs.db").total
         assert move(f"sqlite:///{tmp_path}/jobs.db", f"{owner}&schema=back").total
+
+
+@pytest.mark.parametrize("hidden", ["pg_stat_activity", "function pg_stat_get_activity"])
+def test_a_server_may_hide_its_sessions(
+    postgres_server: PostgresServer, hidden: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
+) -> None:
+    monkeypatch.setattr(migrate, "_LOCK_TIMEOUT", 0.1)
+    monkeypatch.setattr(indexes, "_PATIENCE", 0.1)
+    index = "-- Older processes go on.\ncreate index concurrently rota_history_later on rota_history (task);\n"
+    with documented_roles(postgres_server) as (owner, shop):
+        with psycopg.connect(owner.replace("owner@", "postgres@")) as admin:
+            admin.execute(f"revoke all on {hidden} from public".encode())
+        use_every_feature(f"{shop}&schema=jobs")
+        assert "permission denied" not in caplog.text
+        with psycopg.connect(owner) as report:
+            report.execute("select from jobs.rota_jobs")
+            with newer(GO_ON), Rota(owner, schema="jobs") as app, pytest.raises(StoreUnavailable, match="may not read it"):
+                app.migrate()
+            with newer(index), Rota(owner, schema="jobs") as app:
+                app.migrate()
+                assert app.pending()
+                report.rollback()
+                app.migrate()
+                assert not app.pending()
 
 
 @pytest.mark.parametrize("form", ["categories", "commands"])

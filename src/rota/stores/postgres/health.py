@@ -6,6 +6,7 @@ from collections.abc import Callable, Sequence
 
 from rota.model import StoreHealth, StoreWarning
 from rota.stores.base.dialect import Params, Row
+from rota.stores.postgres.activity import read_sessions
 from rota.stores.postgres.errors import NOTIFY_QUEUE_REMEDY
 from rota.stores.postgres.queries import QueryCatalog
 
@@ -64,7 +65,7 @@ def check(read: Callable[[str, Params], list[Row]], queries: QueryCatalog) -> St
             f"transactions are {isolation} here, so Postgres aborts those that conflict, and behind a pooler Rota cannot "
             "choose the level: set default_transaction_isolation to 'read committed' for this user or database"
         )
-    for pid, user, program, seconds in read("oldest_transaction", {"timeout": _LONG_TRANSACTION}):
+    for pid, user, program, seconds in read_sessions(read, "oldest_transaction", {"timeout": _LONG_TRANSACTION}) or ():
         warnings[StoreWarning.LONG_TRANSACTION] = (
             f"a transaction of {user} ({program or 'unnamed'}, process {pid}) is open for {seconds // 60} minutes: "
             "vacuum cannot clear finished jobs meanwhile, so the tables grow and Rota becomes slower"

@@ -13,6 +13,7 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import RotaError, StoreError
 from rota.model import Migration
+from rota.stores.postgres.activity import read_sessions, sees_sessions
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.migrate import schema_params
 from rota.stores.postgres.pool import Pool
@@ -143,10 +144,11 @@ class IndexBuilder:
         """Wait briefly for the open transactions that a build would wait for, and return whether they have ended."""
         give_up_at = monotonic() + _PATIENCE
         params = {"names": sorted({self._queries.table(index.table) for index in migrate.concurrent_indexes("postgres")})}
-        older = set(map(tuple, session.run("transactions_before_build", params)))
+        query = "transactions_before_build" if sees_sessions(session.run) else "table_users_before_build"
+        older = set(map(tuple, session.run(query, params)))
         while older and monotonic() < give_up_at:
             time.sleep(_POLL)
-            older.intersection_update(map(tuple, session.run("transactions_before_build", params)))
+            older.intersection_update(map(tuple, session.run(query, params)))
         if older:
             log.warning(
                 "an index is left pending, because backend process %s has a transaction open. Some queries are slow until a "
@@ -157,7 +159,7 @@ class IndexBuilder:
 
     def _build(self, session: Session, connection: Connection, index: ConcurrentIndex) -> str:
         log.info("building the index %s", index.name)
-        for pid, user, program, _ in session.run("oldest_transaction", {"timeout": "1 second"}):
+        for pid, user, program, _ in read_sessions(session.run, "oldest_transaction", {"timeout": "1 second"}) or ():
             log.warning(
                 "the build of the index %s may have to wait for a transaction of %s (%s, process %s); jobs are not delayed",
                 index.name,

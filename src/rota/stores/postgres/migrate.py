@@ -12,6 +12,7 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.base.dialect import Params, Row
+from rota.stores.postgres.activity import read_sessions
 from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
 from rota.stores.postgres.stalled import idle_timeout_call
@@ -189,12 +190,13 @@ class Migrator:
             return False
         return True
 
-    def _migration_lock_holders(self) -> list[Row]:
-        return self._session.run("migration_lock_holders", schema_params(self._session.queries))
+    def _migration_lock_holders(self) -> list[Row] | None:
+        return read_sessions(self._session.run, "migration_lock_holders", schema_params(self._session.queries))
 
-    def _table_holders(self) -> list[Row]:
-        table = self._table
-        return self._session.run("table_lock_holders", {"table": self._session.queries.table(table)}) if table else []
+    def _table_holders(self) -> list[Row] | None:
+        if not self._table:
+            return []
+        return read_sessions(self._session.run, "table_lock_holders", {"table": self._session.queries.table(self._table)})
 
     def _blocked(self) -> StoreUnavailable:
         table = self._table
@@ -212,14 +214,16 @@ def schema_params(compiled: QueryCatalog) -> Params:
     return {"schema": compiled.schema, "migrations": compiled.table("rota_migrations")}
 
 
-def describe_holders(sessions: Sequence[Row]) -> str:
-    """Describe the sessions that hold a lock, so that an operator can find them."""
+def describe_holders(sessions: Sequence[Row] | None) -> str:
+    """Describe the sessions that hold a lock, so that an operator can find them. `None` means that they are hidden."""
+    if sessions is None:
+        return "pg_stat_activity shows who holds the lock, but this user may not read it"
     return "; ".join(map(_describe_holder, sessions)) or "the lock has since been released"
 
 
-def how_to_terminate(sessions: Sequence[Row]) -> str:
+def how_to_terminate(sessions: Sequence[Row] | None) -> str:
     """Return instructions for terminating these sessions."""
-    calls = "; ".join(f"select pg_terminate_backend({pid})" for pid, *_, prepared in sessions if not prepared)
+    calls = "; ".join(f"select pg_terminate_backend({pid})" for pid, *_, prepared in sessions or () if not prepared)
     if not calls:
         return "end the transaction that holds it"
     return f"end it with {calls}"

@@ -11,6 +11,8 @@ use, and the links between jobs that `promote` has yet to process.
 A claim has to read past the jobs of a paused or unknown task, just as it reads past dead entries. Claims that skip tasks
 therefore have a survey of their own, whose ranges leave those tasks out. Releases of held jobs that skip tasks also have
 surveys of their own.
+
+A user who may not read `pg_stat_activity` gets no survey, because it could not notice a crash that has made one wrong.
 """
 
 from __future__ import annotations
@@ -23,14 +25,18 @@ from itertools import groupby
 from typing import NamedTuple, cast
 
 import msgspec
+import psycopg
 
 from rota._utils.clock import Micros, monotonic
+from rota.errors import StoreError
 from rota.stores.base.dialect import Params, QueryCall, Row
 from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json
 
 _CHECK_INTERVAL = 2.0
 """The minimum interval, in seconds, between checks for an old snapshot."""
+_REFUSED_INTERVAL = 600.0
+"""The same, after the server has refused a check. It logs each refusal."""
 _CONNECTIONS_PER_CALL = 20
 """Spaces out the checks while no survey is needed: for every this many server connections, one more call of `update` must pass.
 
@@ -131,6 +137,8 @@ class Ranges:
         self._mark: str | None = None
         # Identifies the server as of the last check. The value changes after a restart, a failover or a crash.
         self._server: str | None = None
+        self._is_refused = False
+        """Whether the last check could not read `pg_stat_activity`."""
         self._uses: dict[_Partition, float] = {}
         """How often each partition was used lately. Threads may lose each other's counts."""
 
@@ -156,7 +164,7 @@ class Ranges:
             ignores_call_count = self._old_snapshot_since < math.inf or now < self._needed_until
             if now >= self._check_at and (ignores_call_count or self._calls_until_check <= 0):
                 self._check(now)
-            if now >= self._needed_until:
+            if self._is_refused or now >= self._needed_until:
                 self._drop()
             elif now >= self._full_survey_at:
                 # A full survey reads the whole indexes. One range more than the maximum shows that there are too many.
@@ -177,6 +185,8 @@ class Ranges:
 
     def adapt(self, calls: Sequence[QueryCall]) -> Sequence[QueryCall]:
         """Replace the queries that look for waiting jobs with their equivalents within the ranges, if there are any."""
+        if self._is_refused:
+            return calls
         return [self._adapt(*call) if call[0] in _ADAPTED else call for call in calls]
 
     def _survey_for_claim(self, skip: str | None) -> _Survey | None:
@@ -225,7 +235,17 @@ class Ranges:
 
     def _check(self, now: float) -> None:
         """Ask the server whether a client holds an old snapshot, and if so, extend the time for which a survey is needed."""
-        [(has_old_snapshot, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
+        try:
+            [(has_old_snapshot, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
+        except StoreError as error:
+            if not isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
+                raise
+            self._is_refused = True
+            self._check_at = now + _REFUSED_INTERVAL
+            self._skipping = None
+            self._skipping_held = {}
+            return
+        self._is_refused = False
         if server != self._server:  # a crash undoes the latest claims, and their transaction ids are used again
             self._server = server
             self._drop()
