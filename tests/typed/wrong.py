@@ -98,6 +98,10 @@ def workflows() -> None:
     print(numbers)
 
 
+def metadata() -> None:
+    current_job().metadata["page"] = "2"  # wrong
+
+
 def defaults() -> None:
     Rota(defaults={"timout": 300})  # wrong
     Rota(defaults={"max_attempts": "3"})  # wrong
