@@ -28,14 +28,20 @@ def shop(jobs_db):
 def test_an_enqueue_before_the_transaction_is_reported_once_for_each_task(shop, caplog):
     app, db, receipt = shop
 
+    def send_receipt():
+        receipt.enqueue()
+
+    async def asend_receipt():
+        await receipt.aenqueue()
+
     @app.task(name="pay")
     def pay():
-        receipt.enqueue()
+        send_receipt()
         db.get()
 
     @app.task(name="refund")
     async def refund():
-        await receipt.aenqueue()
+        await asend_receipt()
         db.get()
 
     for task in (pay, pay, refund):

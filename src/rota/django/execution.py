@@ -106,6 +106,7 @@ class Executor:
         for name in ("__module__", "__name__", "__qualname__", "__doc__"):
             setattr(function, name, getattr(func, name))
         function.__signature__ = self._without_context(func)
+        function._rota_declared = func
         return function  # type: ignore[no-any-return]
 
     def _without_context(self, function: Callable[..., Any]) -> inspect.Signature:

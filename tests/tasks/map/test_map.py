@@ -188,7 +188,8 @@ def test_map_refuses_a_task_without_results_or_with_a_unique_key(app):
 @pytest.mark.slow
 def test_a_map_that_is_dropped_or_has_no_worker_logs_a_warning(app, caplog, monkeypatch):
     inverse = inverse_of(app)
-    inverse.map([1])
+    unused = inverse.map([1])
+    del unused
     gc.collect()
     assert ("never iterated" in caplog.text, app.jobs()) == (True, [])
     monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)

@@ -3,16 +3,22 @@
 from __future__ import annotations
 
 import logging
+import sys
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar
 from typing import TYPE_CHECKING
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.loops import running_loop
 from rota.errors import ConfigError
 
 if TYPE_CHECKING:
     from asyncio import AbstractEventLoop
+
+    from rota._introspection.mistakes import call_forms
+else:
+    call_forms = LazyModule("rota._introspection.mistakes.call_forms")
 
 log = logging.getLogger("rota")
 
@@ -37,6 +43,14 @@ class ConnectionScope:
     def __enter__(self) -> None:
         if self._open:
             raise ConfigError("this connection scope is already open: call app.within(connection) for each `with` block")
+        if "anyio" in sys.modules and call_forms.spans_sync_dependency(sys._getframe(1)):
+            raise ConfigError(
+                "app.within() around the `yield` of a sync dependency does not reach the route, whose jobs would outlive a "
+                "rollback: enter it in an async dependency on top of that one, and let the route depend on this:\n"
+                "    async def transaction(session=Depends(get_session)):\n"
+                "        with app.within(session):\n"
+                "            yield session"
+            )
         self._open = True
         self.loop = running_loop()
         _scopes.set((*_scopes.get(), self))

@@ -27,7 +27,7 @@ class _KeyFunction:
     def __init__(self, task: str, function: Callable[..., Any], key: Key) -> None:
         self._task = task
         self._function = as_called(function)
-        self._key = key
+        self.key = key
         try:
             signature = read_signature(self._function)
         except (TypeError, NameError):  # the first enqueue reports that
@@ -55,7 +55,7 @@ class _KeyFunction:
 
     def _name(self, job: NewJob, args: Sequence[Any], kwargs: Mapping[str, Any]) -> str | None:
         label = f"the {self.label} of task {self._task}"
-        name = computed_name(self._key, self.arguments, label, self._arguments(job, args, kwargs))
+        name = computed_name(self.key, self.arguments, label, self._arguments(job, args, kwargs))
         try:
             return None if name is None else check_name(self._option, name)
         except ConfigError as error:
@@ -69,7 +69,7 @@ class FairKey(_KeyFunction):
         """Return the job with the key for these arguments, unless it has one. Raises `ArgumentsError`."""
         if job.fair is not None:
             return job
-        return replace(job, fair=fair_key(self._key, self.arguments, self._task, self._arguments(job, args, kwargs)))
+        return replace(job, fair=fair_key(self.key, self.arguments, self._task, self._arguments(job, args, kwargs)))
 
 
 class UniqueKey(_KeyFunction):

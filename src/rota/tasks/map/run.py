@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import logging
 import math
+import sys
 import time
 from collections.abc import AsyncGenerator, Generator, Iterator, Mapping, Sequence
 from contextlib import closing
@@ -12,6 +13,7 @@ from datetime import timedelta
 from itertools import islice
 from typing import Any
 
+from rota._introspection.mistakes.call_forms import discards_map
 from rota._utils.clock import SECOND, monotonic, to_duration
 from rota._utils.progress_bar import ProgressBar
 from rota.codec.values import brief
@@ -156,6 +158,11 @@ class Map:
         self._items = Items(task.name, self.iterables)
         self._sender = Sender(task, self.options, self.connection)
         self._check()
+        if discards_map(sys._getframe()):
+            raise ConfigError(
+                f"{task.name}.map(…) as a statement enqueues nothing: loop over its results, or use enqueue_many to enqueue "
+                "the jobs without waiting"
+            )
         self._calls = RowCalls(task.name, task.signature, self.new_job, self.kwargs)
         self._seconds = math.inf if self.timeout is None else to_duration(self.timeout, "timeout") / SECOND
         self._window, self._delay = Window(self.buffersize, self.ordered), Delay(task)

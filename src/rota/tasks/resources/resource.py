@@ -135,9 +135,12 @@ class Transaction(Resource[T]):
     """
 
     is_transaction = True
+    any_declared = False
+    """Whether this process has a transaction. A blueprint's task may use that of any app."""
 
     def __init__(self, function: ResourceFunction[T], find: Callable[[Resource[T]], T]) -> None:
         super().__init__(function, find, "job")
+        Transaction.any_declared = True
         self.is_elsewhere = False
         """Whether the latest transaction was in another database than the store."""
         self.announced: set[str] = set()
