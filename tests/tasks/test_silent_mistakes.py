@@ -8,13 +8,13 @@ from contextlib import closing
 import pytest
 
 from rota import Rota, current_job
-from rota.tasks.resources.scope import _warn_of_early_enqueue
+from rota.tasks.resources.scope import _warn_of_early_send
 
 
 @pytest.fixture
 def shop(jobs_db):
     """An app, its transaction and a task."""
-    _warn_of_early_enqueue.cache_clear()
+    _warn_of_early_send.cache_clear()
     with Rota(f"sqlite:///{jobs_db}") as app:
 
         @app.transaction
@@ -47,8 +47,25 @@ def test_an_enqueue_before_the_transaction_is_reported_once_for_each_task(shop, 
     for task in (pay, pay, refund):
         task.enqueue()
     app.drain()
-    assert [message.partition(" enqueued a job before it opened")[0] for message in caplog.messages] == ["pay", "refund"]
+    assert [message.partition(" sent a job, signal or message before it opened")[0] for message in caplog.messages] == ["pay", "refund"]
     assert len(app.jobs(task=receipt, status="succeeded")) == 3
+
+
+@pytest.mark.parametrize("kind", ["signal", "message", "message to a key"])
+def test_a_signal_or_message_before_the_transaction_is_reported(shop, caplog, kind):
+    app, db, receipt = shop
+    waiting = receipt.using(key="7", delay=3600)
+    job = waiting.enqueue()
+    sends = {"signal": job.signal, "message": job.post, "message to a key": waiting.post}
+
+    @app.task(name="pay")
+    def pay():
+        sends[kind]("paid")
+        db.get()
+
+    pay.enqueue()
+    app.drain()
+    assert "pay sent a job, signal or message before it opened the transaction" in caplog.text
 
 
 def test_an_enqueue_that_could_not_join_the_transaction_is_not_reported(shop, caplog):
