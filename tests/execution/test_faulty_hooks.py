@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import AsyncIterator, Iterator, Sequence
 from contextlib import suppress
+from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
@@ -179,6 +180,70 @@ def test_an_around_hook_does_not_repeat_a_task_that_runs_at_most_once(memory: Ro
     job = memory.task(name="charge", at_most_once=True)(lambda: 1 / 0).enqueue()
     memory.drain()
     assert job.refresh().status == "failed"
+
+
+@pytest.mark.parametrize(
+    ("decision", "reason"),
+    [(Snooze, "division by zero"), (Retry, "division by zero"), (Abandon, "1h")],
+    ids=["snooze", "retry", "abandon"],
+)
+def test_only_a_hooks_abandon_replaces_the_error_of_a_job_with_one_attempt(here: Rota, decision: Any, reason: str) -> None:
+    @here.around
+    def report(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except ZeroDivisionError:
+            raise decision("1h") from None
+
+    for task in sync_and_async_tasks(here, lambda: 1 / 0):
+        assert work(here, task.using(max_attempts=1)) == f"failed: {reason}"
+
+
+@pytest.mark.parametrize("grouped", [False, True])
+def test_a_batch_that_a_hook_snoozes_is_split_after_the_delay_and_uses_no_attempts(memory: Rota, grouped: bool) -> None:
+    @memory.around
+    def try_later(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except ZeroDivisionError:
+            raise (ExceptionGroup("reports", [Snooze("1h")]) if grouped else Snooze("1h")) from None
+
+    @memory.batch(name="invert", size=4, wait=0, max_attempts=2, retry=None)
+    def invert(numbers: list[int]) -> None:
+        sum(1 / number for number in numbers)
+
+    jobs = [invert.enqueue(number) for number in (1, 0, 2, 3)]
+    start = datetime.now(UTC)
+    memory.drain(now=start + timedelta(minutes=1))
+    memory.drain(now=start + timedelta(minutes=59))
+    assert {(job.refresh().status, job.reason) for job in jobs} == {("scheduled", "division by zero")}
+    for hours in (2, 4, 6):
+        memory.drain(now=start + timedelta(hours=hours))
+    assert [(job.refresh().status, job.attempt) for job in jobs] == [
+        ("succeeded", 1),
+        ("scheduled", 0),
+        *[("succeeded", 1)] * 2,
+    ]
+
+
+def test_a_hook_that_snoozes_a_batch_with_a_limit_starts_the_cooldown(memory: Rota) -> None:
+    calls = []
+
+    @memory.around
+    def throttle(job: CurrentJob) -> Iterator[None]:
+        try:
+            yield
+        except ConnectionError:
+            raise Snooze("1h", limit=True) from None
+
+    @memory.batch(name="embed", size=2, wait=0, concurrency=1)
+    def embed(numbers: list[int]) -> None:
+        calls.append(numbers)
+        raise ConnectionError
+
+    embed.enqueue_many([(number,) for number in range(4)])
+    memory.drain()
+    assert calls == [[0, 1]]
 
 
 def test_an_around_hooks_decision_fails_only_the_bad_item_of_a_batch(memory: Rota) -> None:

@@ -9,6 +9,7 @@ from typing import Generic, TypeVar
 from rota.model import (
     Outcome,
 )
+from rota.model.control import Snooze
 
 A = TypeVar("A")
 """`Attempt`."""
@@ -28,6 +29,8 @@ class BatchCall(Generic[A]):
         """The items in the function's list, in the order in which they were enqueued."""
         self.is_rolled_back = False
         """Whether its transaction was rolled back for an item that failed."""
+        self.snooze: Snooze | None = None
+        """What an `around` hook has raised for the error of a call of several items."""
         self.values: list[object] = []
         self.argument: list[object] = []
         """The function's copy of `values`, which it may change."""
