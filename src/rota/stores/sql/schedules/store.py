@@ -107,6 +107,12 @@ class SqlSchedules(SqlFeature):
         self._database.under_transfer_lock(lock_id, write)
 
 
+def rows_query(key: ScheduleKey) -> QueryCall:
+    """Return a query whose rows show any change to this schedule."""
+    task, name = key
+    return "schedule_rows", {"task": task, "name": name}
+
+
 def change_queries(key: ScheduleKey, change: ScheduleChange, now: Micros | None) -> Queries[bool]:
     """Yield the queries of `change_schedule`, to run on any connection. Returns whether anything changed.
 
