@@ -65,7 +65,8 @@ PAY = "@app.task\nasync def pay(order, flag=False):"
         "job = app.get(order); job.post('paid'); db.get()",
         "ship.using(key=order).post('paid'); db.get()",
         "current_job().step('load', load, order); app.send('ship', order); db.get()",
-        "if flag:\n    ship.enqueue(order)\ndb.get()",
+        "if flag:\n    id = ship.enqueue(order).id\n    log.info('sent')\ndb.get()",
+        "with app.together():\n    ship.enqueue(order)\ndb.get()",
         "ship.enqueue(order)\nif flag:\n    db.get()",
         "for item in order:\n    ship.enqueue(item)\n    db.get()",
         "try:\n    ship.enqueue(order)\nfinally:\n    log.info('sent')\ndb.get()",
@@ -99,14 +100,25 @@ def test_a_send_before_the_transaction_is_refused(declare, body):
         "with app.within(order):\n    ship.enqueue(order)\ndb.get()",
         "audit.enqueue(order); db.get()",
         "gateway.post(order); db.get()",
+        "order.save(); ship.enqueue(order); db.get()",
+        "try:\n    ship.enqueue(order)\n    return\nexcept KeyError:\n    pass\ndb.get()",
+        "if flag:\n    ship.enqueue(order)\nrequire(not flag)\ndb.get()",
+        "if flag:\n    ship.enqueue(order)\nconnection = None if flag else db.get()",
+        f"total = {' + '.join(['price(order)'] * 600)}; ship.enqueue(total); db.get()",
     ],
+    ids=lambda body: body[:80],
 )
 def test_a_correct_task_with_a_send_above_the_transaction_is_accepted(declare, body):
     declare(PAY, body)
 
 
+def test_a_batch_that_sends_before_the_transaction_is_refused(declare):
+    with pytest.raises(ConfigError, match="pay sends a job"):
+        declare("@app.batch(size=5, wait=1)\ndef pay(orders):", "ship.enqueue(orders); db.get()")
+
+
 def test_a_send_is_not_early_if_a_hook_opens_the_transaction(declare):
-    declare(PAY, "ship.enqueue(order); db.get()", before="app.on_start(lambda job: db.get())")
+    declare(PAY, "ship.enqueue(order); db.get()", before="app.on_start(lambda job: load(job))")
 
 
 def sync(options="", parameters="account: int, page: int = 1", key="lambda account: f'{PREFIX}:{account}'", app="app"):
@@ -133,6 +145,8 @@ def test_a_task_that_enqueues_itself_under_its_own_key_is_refused(declare, heade
         (sync("replace=True"), "sync.enqueue(account, page + 1)"),
         (sync(key="lambda account, page: f'{account}:{page}'"), "sync.enqueue(account, page + 1)"),
         (sync(key="lambda account: f'{account}:{time.time() // 60}'"), "sync.enqueue(account)"),
+        (sync(key="lambda account: account or None"), "sync.enqueue(account)"),
+        (sync(parameters="account", key="lambda account: account['page']"), "advance(account); sync.enqueue(account)"),
         (sync(), "sync.using(key_until='started').enqueue(account)"),
         (sync(), "account += 1; sync.enqueue(account)"),
         (sync(), "sync.enqueue(page, account)"),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ast
 import sys
 from collections.abc import Callable, Sequence
+from logging import Logger
 from types import BuiltinFunctionType, FunctionType, ModuleType
 from typing import NamedTuple
 
@@ -20,7 +21,10 @@ _WAITS = frozenset(
 )
 _EXITS = (ast.Return, ast.Raise, ast.Continue, ast.Break)
 _TRUSTED = sys.stdlib_module_names | {"rota"}
-"""The packages whose code opens no transaction by itself."""
+"""The packages whose functions open no transaction by themselves."""
+_PLAIN_TYPES = (str, bytes, int, float, bool, list, set, Logger)
+_PLAIN_METHODS = frozenset({*dir(str), *dir(list), *dir(dict), *dir(set), "progress"})
+"""The methods of a local variable that are taken to be Python's or Rota's."""
 
 
 class EarlySend(NamedTuple):
@@ -83,10 +87,12 @@ class _Search:
                 case ast.With(items, body) | ast.AsyncWith(items, body):
                     for item in items:
                         path = self._after(item.context_expr, path)
-                    has_own_scope = any(method_name(each.context_expr) in ("within", "together") for each in items)
+                    has_own_scope = any(method_name(each.context_expr) == "within" for each in items)
                     path = self.follow(body, _Path(may_be_open=True) if has_own_scope else path)
                 case _:
                     path = self._after(statement, path)
+                    if isinstance(statement, _EXITS):
+                        path = _Path(may_be_open=path.may_be_open)
         return path
 
     def _branch(self, branches: Sequence[Sequence[ast.stmt]], path: _Path) -> _Path:
@@ -100,22 +106,24 @@ class _Search:
         may_be_open = any(end.may_be_open for end in going_on)
         if path.sent_in is not None:
             statements = [statement for block in branches for statement in block]
-            may_leave = any(isinstance(node, _EXITS) for each in statements for node in evaluated(each))
-            is_dropped = any(self._ends_send(each, path) for each in statements) or (may_leave and not path.is_certain)
-            if is_dropped or any(self._opening(each) for each in statements):
+            if any(self._ends_send(each, path) or self._opening(each) for each in statements):
                 return _Path(may_be_open=may_be_open)
             return path._replace(may_be_open=may_be_open)
         for end, block in ends:
-            if end.sent_in is not None and not self._may_leave(block):
+            if end.sent_in is not None and not any(map(self._may_leave, block)):
                 return end._replace(is_certain=False, may_be_open=may_be_open)
         return _Path(may_be_open=may_be_open)
 
-    def _may_leave(self, block: Sequence[ast.stmt]) -> bool:
-        """Return whether a block has an early exit. A last call may be one, as `continue_as_new` is."""
-        if any(isinstance(node, _EXITS) for each in block for node in evaluated(each)):
-            return True
-        last = block[-1]
-        return isinstance(last, ast.Expr) and self._send(last) is None
+    def _may_leave(self, statement: ast.AST) -> bool:
+        """Return whether a statement has an exit, or a call that may serve only to raise, such as `require(paid)`."""
+        for node in evaluated(statement):
+            match node:
+                case ast.Return() | ast.Raise() | ast.Continue() | ast.Break() | ast.Assert():
+                    return True
+                case ast.Expr(ast.Call(callee) | ast.Await(ast.Call(callee))) if self._send(node) is None:
+                    if not _is_plain(self._function.root(callee)) or ast.unparse(callee).endswith(("exit", "continue_as_new")):
+                        return True
+        return False
 
     def _after(self, node: ast.stmt | ast.expr, path: _Path) -> _Path:
         """Return the path after an expression, or after a statement that has no blocks."""
@@ -149,11 +157,14 @@ class _Search:
         return None
 
     def _ends_send(self, node: ast.AST, path: _Path) -> bool:
-        """Return whether the task may wait here for what it has sent, which must then be stored at once."""
+        """Return whether the task may wait here for what it has sent, or may avoid `get()` after a conditional send."""
         nodes = list(evaluated(node))
-        ids = [each.value for each in nodes if isinstance(each, ast.Attribute) and each.attr == "id"]
-        uses = (each for each in nodes if isinstance(each, ast.Name) and each.id == path.handle and each not in ids)
-        return any(uses) or any(method_name(each) in _WAITS for each in nodes)
+        if any(method_name(each) in _WAITS for each in nodes):
+            return True
+        if self._opening(node):
+            return not path.is_certain and any(isinstance(each, ast.IfExp | ast.BoolOp) for each in nodes)
+        uses_job = any(isinstance(each, ast.Name) and each.id == path.handle for each in nodes)
+        return uses_job or (not path.is_certain and self._may_leave(node))
 
     def _send(self, statement: ast.AST) -> ast.Call | None:
         """Return the call if the statement only sends, and perhaps assigns the result to a variable."""
@@ -161,6 +172,8 @@ class _Search:
             case ast.Expr(value) | ast.Assign([ast.Name()], value) | ast.AnnAssign(ast.Name(), _, ast.expr() as value):
                 if isinstance(value, ast.ListComp):
                     value = value.elt
+                if isinstance(value, ast.Attribute) and value.attr == "id":
+                    value = value.value
             case _:
                 return None
         call = value.value if isinstance(value, ast.Await) else value
@@ -187,6 +200,8 @@ class _Search:
                 return True
             case ast.Call(ast.Attribute(owner, "step" | "astep")):  # a step has a transaction of its own
                 return self._may_open(owner, function, seen)
+            case ast.Call(ast.Attribute(owner, name)) if function.root(owner) is LOCAL and name not in _PLAIN_METHODS:
+                return True
             case ast.Attribute(ast.Name() | ast.Attribute() as owner) if self._is_sender(function.root(owner)):
                 return False
             case ast.Name() | ast.Attribute(ast.Name()):
@@ -195,11 +210,7 @@ class _Search:
 
     def _is_unknown(self, value: object, seen: set[object]) -> bool:
         """Return whether a value may have code that opens the transaction."""
-        if value is LOCAL:
-            return False
-        if value is UNDEFINED or self._is_transaction(value) or self._is_sender(value):
-            return True
-        if _package(value) in _TRUSTED:
+        if value is LOCAL or _is_plain(value):
             return False
         if type(value) is not FunctionType:
             return True
@@ -207,21 +218,24 @@ class _Search:
             return False
         seen.add(value)
         helper = Function(value)
-        return helper.definition is None or any(self._may_open(each, helper, seen) for each in helper.definition.body)
+        if helper.definition is None:
+            return True
+        defaults = (*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values())
+        if any(each is not None and self._is_unknown(each, seen) for each in defaults):
+            return True
+        return any(self._may_open(each, helper, seen) for each in helper.definition.body)
 
 
 def _has_connection(node: ast.AST) -> bool:
     return any(isinstance(each, ast.keyword) and each.arg in ("connection", None) for each in ast.walk(node))
 
 
-def _package(value: object) -> str:
-    """Return the package that has the code of a module, function, class or object."""
+def _is_plain(value: object) -> bool:
+    """Return whether a value is plain data, a logger, or a module, function or class of Python or Rota."""
     if type(value) is ModuleType:
         module = vars(value).get("__name__")
     elif type(value) in (FunctionType, BuiltinFunctionType) or issubclass(type(value), type):
         module = value.__module__
-    elif callable(value):  # such as a `partial`, which may hold any function
-        return ""
     else:
-        module = type(value).__module__
-    return str(module or "builtins").partition(".")[0]
+        return issubclass(type(value), _PLAIN_TYPES)
+    return str(module or "builtins").partition(".")[0] in _TRUSTED

@@ -12,6 +12,8 @@ from rota._introspection.mistakes.functions import Function, evaluated
 
 _CHANGES_HOLDER = re.compile(r"within|release_key|tenant|schema")
 """Matches the names of calls after which the key may be free, or that of another tenant."""
+_LOOKS_FURTHER = re.compile(r"JUMP|SUBSCR|ATTR|METHOD|IMPORT|FUNCTION")
+"""Matches the instructions of a branch, of a read inside an object, and of other code."""
 _KEEPS_KEY = frozenset({"queue", "priority", "delay", "run_at", "max_attempts", "expires", "timeout", "fair"})
 """The options of `using` that change neither the key nor who holds it."""
 _IMMUTABLE = frozenset({"int", "str", "bool", "float", "UUID", "uuid.UUID"})
@@ -43,13 +45,18 @@ def enqueues_own_key(function: Function, parameters: Sequence[str], key_paramete
 
 
 def depends_only_on_arguments(key: object) -> bool:
-    """Return whether a key's function reads no outer variable but texts and numbers, and so no clock."""
+    """Return whether a key's function only combines whole arguments and constants.
+
+    Any other may read a clock, read a part of an argument that the task has changed, or return `None` for some jobs.
+    """
     if type(key) is not FunctionType:
         return False
     function = Function(key)
-    outer = (each.argval for each in dis.get_instructions(key) if each.opname in ("LOAD_GLOBAL", "IMPORT_NAME"))
-    names = {*outer, *function.code.co_freevars} - {"str", "int"}
-    return all(type(function.named(name)) in (str, int) for name in names)
+    instructions = list(dis.get_instructions(key))
+    if any(_LOOKS_FURTHER.search(each.opname) or each.argrepr == "[]" for each in instructions):
+        return False
+    names = {*(each.argval for each in instructions if each.opname == "LOAD_GLOBAL"), *function.code.co_freevars}
+    return all(type(function.named(name)) in (str, int) for name in names - {"str", "int"})
 
 
 def _is_task(node: ast.expr, name: str) -> bool:
@@ -66,7 +73,9 @@ def _is_name(node: ast.AST | None, name: str) -> bool:
 def _is_unchanged(name: str, definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
     """Return whether the function neither binds a parameter again, nor may change its value in place."""
     parameter = next((each for each in ast.walk(definition.args) if isinstance(each, ast.arg) and each.arg == name), None)
-    if parameter is None or (parameter.annotation is not None and ast.unparse(parameter.annotation) not in _IMMUTABLE):
+    if parameter is None or (
+        parameter.annotation is not None and ast.unparse(parameter.annotation).removesuffix(" | None") not in _IMMUTABLE
+    ):
         return False
     for node in ast.walk(ast.Module(definition.body, [])):
         match node:
