@@ -73,9 +73,7 @@ def _is_name(node: ast.AST | None, name: str) -> bool:
 def _is_unchanged(name: str, definition: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
     """Return whether the function neither binds a parameter again, nor may change its value in place."""
     parameter = next((each for each in ast.walk(definition.args) if isinstance(each, ast.arg) and each.arg == name), None)
-    if parameter is None or (
-        parameter.annotation is not None and ast.unparse(parameter.annotation).removesuffix(" | None") not in _IMMUTABLE
-    ):
+    if parameter is None or (parameter.annotation is not None and ast.unparse(parameter.annotation) not in _IMMUTABLE):
         return False
     for node in ast.walk(ast.Module(definition.body, [])):
         match node:

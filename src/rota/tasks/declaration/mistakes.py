@@ -46,7 +46,7 @@ def check_source(task: Task[..., Any, Any]) -> None:
 def _check_sends(task: Task[..., Any, Any], function: Function) -> None:
     def is_sender(value: Any) -> bool:
         if issubclass(type(value), Task):
-            return value._client is task._client or value._remake is not None
+            return value._client is task._client or value._remake is not None or task._remake is not None
         return value is task._client.app or _is_djangos_task(value)
 
     if not any(map(_is_transaction, function.named_values())):
