@@ -137,6 +137,72 @@ def test_hooks_and_log_handlers_get_a_masked_exception_and_the_retry_policy_the_
     assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for 737")
 
 
+def printed_with_variables(record):
+    report = traceback.TracebackException(*record.exc_info, capture_locals=True)
+    return "".join(report.format())
+
+
+@pytest.mark.parametrize("culprit", ["task", "policy", "on_failure", "on_success"])
+def test_the_logged_exception_of_a_job_with_a_secret_has_frames_without_variables(app, caplog, culprit):
+    def fail(*seen):
+        try:
+            refuse("someone")
+        except RefusedError as error:
+            raise RefusedError("down") from ExceptionGroup("all", [error])
+
+    @app.task(max_attempts=2, retry=(lambda *_: fail(KEY)) if culprit == "policy" else "1h", keep_result=True)
+    def call(login: dict[str, str]) -> dict[str, str]:
+        return {"token": KEY} if culprit == "on_success" else fail(login)
+
+    if culprit.startswith("on_"):
+        getattr(call, culprit)(lambda _job, _outcome: fail(KEY))
+    call.enqueue({} if culprit == "on_success" else {"token": KEY})
+    app.drain()
+    records = [each for each in caplog.records if each.exc_info]
+    assert len(records) == (2 if culprit == "on_failure" else 1)
+    for record in records:
+        assert isinstance(record.exc_info[1], RefusedError)
+        assert 'raise RefusedError("down")' in (printed := printed_with_variables(record))
+        assert KEY not in printed + "".join(traceback.format_exception(record.exc_info[1]))
+        assert "text = 'someone'" not in printed
+        assert record.exc_info[2].tb_lasti >= 0  # Django's error mail fails otherwise
+
+
+def test_a_job_without_a_secret_logs_its_own_exception(app, caplog):
+    error = RefusedError("down")
+
+    @app.task
+    def call(user: str, token: str | None = None) -> None:
+        raise error
+
+    call.enqueue("ada")
+    app.drain()
+    assert caplog.records[0].exc_info[1] is error
+
+
+def test_a_logged_traceback_hides_source_that_quotes_a_secret(app, caplog):
+    @app.task
+    def call(api_key: str) -> None:
+        refuse(len("written-in-the-source"))
+
+    call.enqueue("written-in-the-" + "source")
+    app.drain()
+    printed = printed_with_variables(caplog.records[-1])
+    assert ("in call" in printed, "written-in" in printed, "raise RefusedError" in printed) == (True, False, True)
+
+
+def test_an_error_that_rota_logs_outside_a_job_has_no_variables(caplog):
+    def store(api_key):
+        raise RefusedError("full")
+
+    try:
+        store(KEY)
+    except RefusedError:
+        logging.getLogger("rota").exception("a batch of outcomes could not be stored")
+    printed = printed_with_variables(caplog.records[0])
+    assert ("in store" in printed, KEY in printed) == (True, False)
+
+
 def test_a_replay_raises_a_saved_error_whole_and_masks_it_under_other_arguments(app, caplog):
     caught = []
 

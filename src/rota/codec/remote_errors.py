@@ -78,8 +78,8 @@ def describe_frames(calls: Iterable[tuple[FrameType, int | None]]) -> Frames:
 def rebuild_traceback(frames: Frames) -> TracebackType | None:
     traceback = None
     for module, file, function, line in reversed(frames):
-        # An instruction offset of -1 makes Python use the given line and draw no column markers.
-        traceback = TracebackType(traceback, _frame(module, file, function, line), -1, line)
+        # A generator's first instruction is on its first line, and has no columns to draw markers under.
+        traceback = TracebackType(traceback, _frame(module, file, function, line), 0, line)
     return traceback
 
 

@@ -28,7 +28,10 @@ from rota.dashboard.routes import FORMS_WITHOUT_STORE, ROUTES, STORES_ROUTES, is
 from rota.dashboard.urls import relative_root, store_path
 from rota.dashboard.views import jobs, metrics, stores
 from rota.errors import ConfigError, JobNotFound, NotSupported, RotaError, StoreError, StoreSealed, StoreUnavailable
+from rota.execution.secrets import mask_record
 from rota.tasks.redaction.values import Redactor
+
+log.addFilter(mask_record)
 
 _STATIC = Path(__file__).with_name("static")
 _TYPES = {"js": "text/javascript", "css": "text/css", "svg": "image/svg+xml", "woff2": "font/woff2"}

@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import logging
 from _thread import RLock
-from contextlib import suppress
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
+from contextvars import ContextVar
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar
 
 from msgspec.structs import replace
@@ -30,6 +32,7 @@ _MAX_UNREAD_CHARACTERS = 8_000_000
 """With more, the values are searched although there is no text yet, so that they can be freed."""
 
 _Outcome = TypeVar("_Outcome", bound=Outcome)
+_for_logs: ContextVar[Secrets | None] = ContextVar("rota_secrets_for_logs", default=None)
 
 
 class Seen(NamedTuple):
@@ -46,7 +49,7 @@ class Seen(NamedTuple):
 class Secrets:
     """The secrets of an attempt, or of all items of a batch's call. Any thread may use it."""
 
-    __slots__ = ("_found", "_lock", "_masks", "_size", "_task", "_unread")
+    __slots__ = ("_found", "_has_any", "_lock", "_masks", "_size", "_task", "_unread")
 
     def __init__(self, task: Task[..., Any, Any] | None, *jobs: Claimed) -> None:
         self._task = task
@@ -54,6 +57,8 @@ class Secrets:
         self._unread: list[Claimed | Seen] = [*jobs]
         self._size = 0
         self._found: list[texts.Secret] = []
+        self._has_any = False
+        """Whether it has seen a secret, a mail or a URL's password. Only the first is in `_found`."""
         self._masks: dict[bool, texts.Mask] = {}
         """By whether it is for the store."""
 
@@ -67,7 +72,7 @@ class Secrets:
 
     def may_be_in(self, source: Claimed | Seen) -> bool:
         """Return whether a job's arguments and context, or a value, may have a secret. Most have none, and are not decoded."""
-        text = f"{source.name} {source.text}" if isinstance(source, Seen) else f"{source.args} {source.context}"
+        text = _text_of(source)
         return self._redactor().may_hide(text, source.task) or texts.has_url_password(text)
 
     def stored(self, text: str) -> str:
@@ -108,8 +113,19 @@ class Secrets:
         return report if '"note":""' in report else job_secrets.masked_progress(report, self.stored)
 
     def error(self, error: BaseException) -> BaseException:
-        """Return the exception for a log record."""
-        return errors.masked_error(error, self.shown)
+        """Return the exception for a log record. If the job has a secret, that is a stand-in without variables."""
+        with self._lock:
+            self._search()
+        return errors.masked_error(error, self.shown, hide_variables=self._has_any)
+
+    @contextmanager
+    def masking_logs(self) -> Iterator[None]:
+        """Mask what Rota logs in this block, which is about the job but may run outside its context."""
+        token = _for_logs.set(self)
+        try:
+            yield
+        finally:
+            _for_logs.reset(token)
 
     def _masked(self, text: str, *, for_store: bool) -> str:
         with self._lock:
@@ -125,6 +141,7 @@ class Secrets:
         if not self._unread:
             return
         found = [secret for source in self._unread if self.may_be_in(source) for secret in self._secrets_in(source)]
+        self._has_any |= any(each.value for each in found) or any(map(_has_unnamed_secret, self._unread))
         self._unread, self._size = [], 0
         self._found += found
         for mask in self._masks.values():
@@ -144,6 +161,15 @@ class Secrets:
         return values.Redactor() if self._task is None else self._task._redactor
 
 
+def _text_of(source: Claimed | Seen) -> str:
+    return f"{source.name} {source.text}" if isinstance(source, Seen) else f"{source.args} {source.context}"
+
+
+def _has_unnamed_secret(source: Claimed | Seen) -> bool:
+    text = _text_of(source)
+    return values.has_mail(text) or texts.has_url_password(text)
+
+
 def secrets_of(job: CurrentJob | None) -> Secrets:
     """Return the secrets of a job's attempt. That of a lost worker, or of a test's direct call, has only its arguments."""
     if job is None:
@@ -159,17 +185,28 @@ def note_result(job: CurrentJob, task: str, text: str) -> None:
 
 
 def mask_record(record: logging.LogRecord) -> bool:
-    """Mask what Rota logs while a job runs. This filter drops no record. An outcome's record is masked by its creator."""
-    if (job := running_job()) is not None and not hasattr(record, "rota"):
-        with suppress(Exception):  # a log call must not fail the job
-            secrets = secrets_of(job)
-            message = record.getMessage()
-            if (shown := secrets.shown(message)) != message:
+    """Mask what Rota logs. This filter drops no record. An outcome's record is masked by its creator.
+
+    An error outside a job loses its variables, because the frames of a worker or a server hold the values of any job.
+    """
+    if hasattr(record, "rota"):
+        return True
+    secrets = _for_logs.get()
+    if secrets is None and (job := running_job()) is not None:
+        secrets = secrets_of(job)
+    with suppress(Exception):  # a log call must not fail the job
+        if record.exc_info and (error := record.exc_info[1]) is not None:
+            if secrets is None:
+                logged = errors.masked_error(error, texts.without_url_passwords, hide_variables=True)
+            else:
+                logged = secrets.error(error)
+            record.exc_info = type(error), logged, logged.__traceback__
+        if secrets is not None:
+            message, arguments = record.getMessage(), repr(record.args)
+            if (shown := secrets.shown(message)) != message or secrets.shown(arguments) != arguments:
                 record.msg, record.args = shown, ()
             if record.exc_text:
                 record.exc_text = secrets.shown(record.exc_text)
-            if record.exc_info and (error := record.exc_info[1]) is not None:
-                record.exc_info = type(error), secrets.error(error), record.exc_info[2]
     return True
 
 

@@ -136,7 +136,8 @@ def log_failed_attempt(
     shown = bool(failure.trace) and not requested
     exc_info = None
     if shown and error is not None:
-        exc_info = (type(error), masked(error), task_traceback(error))
+        logged = masked(error)
+        exc_info = (type(error), logged, task_traceback(logged))
     record = _record(_level(event), event, exc_info)
     record.error_type = failure.type
     record.exc_text = failure.trace if shown else None

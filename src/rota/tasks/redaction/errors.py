@@ -1,31 +1,43 @@
-"""Masks an exception for a log record, whose handlers may print the exception themselves or test its class."""
+"""Masks an exception for a log record, whose handlers may print it with its variables, or test its class."""
 
 from __future__ import annotations
 
+import linecache
 from collections.abc import Callable
 from functools import lru_cache
+from traceback import walk_tb
+from types import TracebackType
 from typing import Any, cast
 
+from rota._utils.text import safe_repr
 from rota.codec.failures import message_of, reporting
+from rota.codec.remote_errors import describe_frames, rebuild_traceback
 
 _MAX_ERRORS = 50
 """The most causes and members that are searched. The others are left out."""
+_NEARBY_LINES = 5
+"""Formatters and error trackers quote up to so many lines on each side of a frame's line."""
 
 
-def masked_error(error: BaseException, mask: Callable[[str], str]) -> BaseException:
-    """Return the exception, or a stand-in if it, a note, a cause or a member quotes a secret.
+def masked_error(error: BaseException, mask: Callable[[str], str], *, hide_variables: bool) -> BaseException:
+    """Return the exception, or a stand-in if its variables must be hidden or it, a note, a cause or a member quotes a secret.
 
-    The stand-in has the name, the frames and the masked attributes of the exception, and `isinstance` takes it for one.
+    The stand-in has the exception's name, masked attributes and frames without variables, and `isinstance` takes it for one.
     Never raises, whatever the exception's own code does.
     """
     try:
         with reporting():
-            return _masked(error, mask)
+            return _masked(error, mask, hide_variables)
     except BaseException:  # noqa: BLE001  # the exception may override standard attributes
         return Exception(mask(message_of(error)))
 
 
-def _masked(error: BaseException, mask: Callable[[str], str]) -> BaseException:
+def original_of(error: BaseException) -> BaseException:
+    """Return the exception behind a stand-in, for a reporter that masks variables itself."""
+    return error._original if isinstance(error, _StandIn) else error
+
+
+def _masked(error: BaseException, mask: Callable[[str], str], hide_variables: bool) -> BaseException:
     found = {id(error): error}
     pending = [error]
     while pending and len(found) < _MAX_ERRORS:
@@ -33,7 +45,7 @@ def _masked(error: BaseException, mask: Callable[[str], str]) -> BaseException:
         found |= new
         pending += new.values()
     texts = [text for each in found.values() for text in (message_of(each), *_notes(each))]
-    if all(mask(text) == text for text in texts):
+    if not hide_variables and all(mask(text) == text for text in texts):
         return error
     stand_ins = {key: _stand_in_class(cast(type, type(each)))(each, mask) for key, each in found.items()}
     for key, original in found.items():
@@ -53,14 +65,14 @@ class _StandIn(Exception):
         super().__init__(*(_masked_value(each, mask) for each in original.args))
         self._original = original
         self._mask = mask
-        self.__traceback__ = original.__traceback__
+        self.__traceback__ = _without_variables(original.__traceback__, mask)
         self.__notes__ = [mask(each) for each in _notes(original)]
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
         value = getattr(self._original, name)
-        return self._mask(value) if isinstance(value, str) else value
+        return _masked_value(value, self._mask) if isinstance(value, str | bytes | list | tuple | dict) else value
 
     def __str__(self) -> str:
         return self._mask(message_of(self._original))
@@ -69,9 +81,18 @@ class _StandIn(Exception):
         return Exception, (str(self),)
 
 
+def _without_variables(trace: TracebackType | None, mask: Callable[[str], str]) -> TracebackType | None:
+    """Copy a traceback. Where the source quotes a secret, the file's name is put in angle brackets, so that nobody reads it."""
+    frames = []
+    for module, file, function, line in describe_frames(walk_tb(trace)):
+        source = "".join(linecache.getlines(file)[max(0, line - 1 - _NEARBY_LINES) : line + _NEARBY_LINES])
+        frames.append((module, file if mask(source) == source else f"<{file}>", function, line))
+    return rebuild_traceback(tuple(frames))
+
+
 def _masked_value(value: object, mask: Callable[[str], str]) -> object:
     """Return the value, or its masked text if it quotes a secret."""
-    texts = [value] if isinstance(value, str) else [repr(value), str(value)]
+    texts = [value] if isinstance(value, str) else [safe_repr(value), str(value)]
     return next((masked for text in texts if (masked := mask(text)) != text), value)
 
 
