@@ -134,7 +134,7 @@ def test_hooks_and_log_handlers_get_a_masked_exception_and_the_retry_policy_the_
     assert KEY not in repr(vars(error)) + repr(error.__cause__.args)
     assert "KeyError: '[redacted]'" in (printed := "".join(traceback.format_exception(error)))
     assert KEY not in printed
-    assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for 737")
+    assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for [redacted]")
 
 
 def printed_with_variables(record):

@@ -18,6 +18,7 @@ from rota.model.queries import MAX_ERROR_LENGTH
 from rota.rules.logs import CUT
 from rota.stores.base.search import PREVIEW_LENGTH
 from rota.tasks.redaction import texts, values
+from rota.tasks.redaction.certainty import CertainRedactor
 from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import REDACTED, TOO_DEEP, Redactor, masked_json
 
@@ -44,10 +45,10 @@ def row_of(app, job, **changes):
     return replace(app.store.get([job.id])[0], **changes)
 
 
-def mask_of(arguments, **options):
+def mask_of(arguments, *, for_store=False):
     text = json.dumps(arguments)
-    redactor = Redactor()
-    return texts.Mask(texts.secrets_in(redactor, text, redactor.payload(text)), **options)
+    redactor = CertainRedactor(Redactor()) if for_store else Redactor()
+    return texts.Mask(texts.secrets_in(redactor, text, redactor.payload(text)), for_store=for_store)
 
 
 def shown_log(arguments, lines):
@@ -90,7 +91,9 @@ LONG = "sk-live-4eC39HqLyjWDarjtT1zdp7dcXo0aB5uN"
 @pytest.mark.parametrize(
     ("arguments", "text", "stored"),
     [
-        ({"token": "hunter2"}, "hunter2", "hunter2"),
+        ({"token": "hunter2", "cvv2": 737, "password": "qwerty"}, "hunter2 737 qwerty", "[redacted] [redacted] [redacted]"),
+        ({"token": "USDC", "session_id": 404, "token_ttl": 300}, "USDC 404 300", "USDC 404 300"),
+        ({"secret_name": "orders-db", "secret_maiden_name": "Lovelace"}, "orders-db Lovelace", "orders-db [redacted]"),
         ({"token": "hunter22"}, "hunter22", "[redacted]"),
         ({"card_number": 4111111111111111}, "4111111111111111", "[redacted]"),
         (
@@ -282,7 +285,7 @@ def test_a_failure_group_hides_a_secret_that_its_preview_lacks_and_its_message_c
     def call(document: str, token: str):
         raise ValueError("-" * (MAX_ERROR_LENGTH - 6) + token)
 
-    call.enqueue("x" * PREVIEW_LENGTH, "hunter2")  # so short that it is stored
+    call.enqueue("x" * PREVIEW_LENGTH, "hunters")  # a short word is stored
     memory.drain()
     [group] = failure_groups(memory.store, redactor=Redactor(memory.tasks)).groups
     assert group.message == group.sample_error == "-" * (MAX_ERROR_LENGTH - 6) + REDACTED

@@ -20,9 +20,10 @@ from rota.tasks.current_job import CurrentJob, attempt_of, running_job
 from rota.tasks.task import Task
 
 if TYPE_CHECKING:
-    from rota.tasks.redaction import errors, texts, values
+    from rota.tasks.redaction import certainty, errors, texts, values
     from rota.tasks.redaction import jobs as job_secrets
 else:
+    certainty = LazyModule("rota.tasks.redaction.certainty")
     errors = LazyModule("rota.tasks.redaction.errors")
     job_secrets = LazyModule("rota.tasks.redaction.jobs")
     texts = LazyModule("rota.tasks.redaction.texts")
@@ -80,7 +81,7 @@ class Secrets:
         return self._masked(text, for_store=True)
 
     def shown(self, text: str) -> str:
-        """Return a text for a log, a span or an error tracker, also without short secrets."""
+        """Return a text for a log, a span or an error tracker, also without what may be secret."""
         return self._masked(text, for_store=False)
 
     def quoted_in(self, error: BaseException, message: str) -> list[str]:
@@ -140,15 +141,19 @@ class Secrets:
     def _search(self) -> None:
         if not self._unread:
             return
-        found = [secret for source in self._unread if self.may_be_in(source) for secret in self._secrets_in(source)]
+        redactor, sources = self._redactor(), list(filter(self.may_be_in, self._unread))
+        found = [secret for source in sources for secret in self._secrets_in(source, redactor)]
+        if found:
+            strict = certainty.CertainRedactor(redactor)
+            certain = {each.value for source in sources for each in self._secrets_in(source, strict) if each.is_certain}
+            found = [texts.Secret(each.value, each.value in certain) for each in found]
         self._has_any |= any(each.value for each in found) or any(map(_has_unnamed_secret, self._unread))
         self._unread, self._size = [], 0
         self._found += found
         for mask in self._masks.values():
             mask.add(found)
 
-    def _secrets_in(self, source: Claimed | Seen) -> list[texts.Secret]:
-        redactor = self._redactor()
+    def _secrets_in(self, source: Claimed | Seen, redactor: values.Redactor) -> list[texts.Secret]:
         if isinstance(source, Seen):
             return texts.secrets_in(redactor, source.text, redactor.step(source.name, source.text, source.task))
         found = list(map(texts.own_secret, redactor.secret_defaults(source.task)))

@@ -50,12 +50,12 @@ Span = tuple[int, int]
 class Secret(NamedTuple):
     value: str
     is_certain: bool
-    """Whether it is so surely secret that it is removed before a text is stored."""
+    """Whether it is as surely secret as its redactor's names are. A harmless part of a hidden object is not."""
 
 
 def own_secret(value: str) -> Secret:
     """Return a value that has a secret name of its own."""
-    return Secret(value, len(value) >= DISTINCTIVE)
+    return Secret(value, True)
 
 
 def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
@@ -84,7 +84,7 @@ def without_url_passwords(text: str) -> str:
 class Mask:
     """Replaces secrets and the passwords of URLs in texts. With `for_store`, it takes only the secrets that are certain.
 
-    >>> secrets = [own_secret("Bearer 4eC39HqLyjWDarjt"), own_secret("737")]
+    >>> secrets = [own_secret("Bearer 4eC39HqLyjWDarjt"), Secret("737", is_certain=False)]
     >>> Mask(secrets)("4eC39HqLyjWDarjt, 737, 7370"), Mask(secrets, for_store=True)("4eC39HqLyjWDarjt, 737")
     ('[redacted], [redacted], 7370', '[redacted], 737')
     """
@@ -97,11 +97,11 @@ class Mask:
         self.add(secrets)
 
     def add(self, secrets: Iterable[Secret]) -> None:
-        shortest = DISTINCTIVE if self._for_store else _WORD
-        shortest_line = _LONG if self._for_store else shortest
+        shortest_line = _LONG if self._for_store else _WORD
         for value, is_certain in secrets:
             if self._for_store and not is_certain:
                 continue
+            shortest = DISTINCTIVE if self._for_store and len(value) >= DISTINCTIVE else _WORD
             for each in _spellings(value, shortest, shortest_line) - self.spellings:
                 self.spellings.add(each)
                 self._beginnings.add(each)

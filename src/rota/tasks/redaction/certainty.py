@@ -1,0 +1,37 @@
+"""Decides which hidden values are so surely secret that a text loses them before it is stored."""
+
+from __future__ import annotations
+
+import re
+
+from rota._utils.redaction import letters_of
+from rota.tasks.redaction.texts import DISTINCTIVE
+from rota.tasks.redaction.values import SECRET_WORDS, Redactor
+
+_SECRET = "|".join(map(letters_of, SECRET_WORDS))
+_DESCRIPTION = re.compile(rf"(?:type|kind|status|(?:{_SECRET})(?:s|key)?(?:name|symbol|address|scope|policy|consent))$")
+"""Ends a name such as `token_type` or `secret_name`, but not `secret_maiden_name` or `token_for_scope`."""
+_SECRET_ITSELF = re.compile(rf"(?:{_SECRET})(?<!sessionid)(?:key|code|value)?\d?$")
+"""Ends a name such as `cvv2`, but not `token_ttl`. A short `session_id` is the number of a row."""
+_PASSWORD = re.compile(r"(?:password|passwd|passphrase|pwd|secret|secretkey)\d?$")
+
+
+class CertainRedactor(Redactor):
+    """Redacts only what no program needs to read in an error. The other values are hidden only where their job is shown.
+
+    >>> CertainRedactor(Redactor()).payload('{"cvv": 737, "token": "USDC", "token_ttl": 300, "token_type": "refresh_token"}')
+    {'cvv': '[redacted]', 'token': 'USDC', 'token_ttl': 300, 'token_type': 'refresh_token'}
+    """
+
+    def __init__(self, redactor: Redactor) -> None:
+        super().__init__(redactor._tasks)
+
+    def is_secret(self, key: str, value: object = "") -> bool:
+        if not super().is_secret(key, value):
+            return False
+        if isinstance(value, dict | list):
+            return True
+        name, text = letters_of(key), str(value)
+        if len(text) >= DISTINCTIVE:
+            return not _DESCRIPTION.search(name)
+        return bool((_PASSWORD if text.isalpha() else _SECRET_ITSELF).search(name))
