@@ -22,7 +22,12 @@ _MIN_TOKEN = 16
 @click.option("--port", type=click.IntRange(0, 65535), default=8766, show_default=True, help="The port; 0 picks a free one.")
 @click.option("--root-path", metavar="PATH", help="The path that a proxy removes from each request, such as /api.")
 @click.option("--origin", "origins", multiple=True, metavar="URL", help="Let pages of this origin use it. Can be repeated.")
-@click.option("--redact", multiple=True, metavar="WORD", help="Also hide values whose key contains this. Can be repeated.")
+@click.option(
+    "--redact",
+    multiple=True,
+    metavar="WORD",
+    help="Also hide values whose key contains this, except in a text that another job has copied. Can be repeated.",
+)
 @click.option(
     "--max-streams", type=click.IntRange(0), metavar="N", help="The most open event streams and waits. [default: 2000]"
 )

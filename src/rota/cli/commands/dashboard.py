@@ -27,7 +27,12 @@ PASSWORD_VARIABLE = "ROTA_DASHBOARD_PASSWORD"  # noqa: S105
 @click.option("--read-only", is_flag=True, help="Allow no actions.")
 @click.option("--allowed-host", multiple=True, metavar="NAME", help="A host name of the dashboard. Can be repeated.")
 @click.option("--trusted-origin", multiple=True, metavar="URL", help="Its origin, if a proxy hides it. Can be repeated.")
-@click.option("--redact", multiple=True, metavar="WORD", help="Also hide values whose key contains this. Can be repeated.")
+@click.option(
+    "--redact",
+    multiple=True,
+    metavar="WORD",
+    help="Also hide values whose key contains this, except in a text that another job has copied. Can be repeated.",
+)
 @max_wait_option
 @click.option(
     "--ignore",

@@ -139,9 +139,8 @@ class Redactor:
 
     def secret_defaults(self, task: str) -> list[str]:
         """Return the defaults of a task's secret parameters. A job does not store them, but its keys may have them."""
-        return (
-            [value for name, value in self._defaults(task).items() if self.is_secret(name, value)] if self.knows(task) else []
-        )
+        defaults = self._defaults(task) if self.knows(task) else {}
+        return [value for name, value in defaults.items() if self.is_secret(name, value)]
 
     def tags(self, job: JobRow | NewJob | Claimed) -> dict[str, str]:
         """Return a job's metadata without its secrets and the fields of tracing."""
