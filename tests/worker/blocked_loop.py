@@ -46,7 +46,6 @@ def fast_loop_watchdog(monkeypatch: pytest.MonkeyPatch) -> None:
     """The loop counts as blocked after two looks in half a second: that it may take five only makes tests long."""
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER", 0.5)
     monkeypatch.setattr(loop_watchdog, "BLOCKED_AFTER_AT_SHUTDOWN", 0.5)
-    monkeypatch.setattr(loop_watchdog, "_PING_INTERVAL", 0.25)
     monkeypatch.setattr(coroutines, "_CLOSE_TIMEOUT", 0.5)
     monkeypatch.setattr(timeouts, "_INTERRUPT_GRACE", 1.0)
 

@@ -1,6 +1,9 @@
 """A server that may evict jobs refuses new jobs and schedules from outside a worker."""
 
 import asyncio
+import subprocess
+import sys
+from subprocess import PIPE
 
 import pytest
 
@@ -73,3 +76,34 @@ def test_the_check_adds_no_timeout_while_the_server_hangs(server):
         task = app.task(name="invoice")(lambda: None)
         calls = (task.enqueue, lambda: asyncio.run(task.aenqueue()), lambda: task.using(key="k").post("note"))
         assert list(map(timeouts, calls)) == [timeouts(app.jobs)] * 3
+
+
+IN_ATOMIC = """
+import sys, django
+from django.conf import settings
+from django.db import transaction
+
+settings.configure(
+    INSTALLED_APPS=["rota.django"],
+    DATABASES={"default": {"ENGINE": "django.db.backends.sqlite3", "NAME": ":memory:"}},
+    TASKS={"default": {"BACKEND": "rota.django.RotaBackend", "OPTIONS": {"url": sys.argv[1]}}},
+)
+django.setup()
+from rota.django import app
+
+invoice = app.task(name="invoice")(lambda: None)
+print(app.jobs(), flush=True)
+input()
+with transaction.atomic():
+    invoice.enqueue()
+    transaction.set_rollback(True)
+"""
+
+
+@pytest.mark.slow
+def test_an_outage_at_the_check_fails_no_enqueue_that_waits_for_a_commit(server):
+    with FaultProxy.before(server.url()) as proxy:
+        program = subprocess.Popen([sys.executable, "-c", IN_ATOMIC, proxy.url], stdin=PIPE, stdout=PIPE, text=True)
+        program.stdout.readline()
+    program.communicate("the store is unavailable now\n")
+    assert program.returncode == 0
