@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from contextvars import copy_context
 from functools import partial
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakSet, WeakValueDictionary
 
 from rota._introspection.private_parts import missing
 from rota._utils.text import safe_repr
@@ -22,6 +22,7 @@ from rota.model.control import Snooze, Suspend, find_job_control
 from rota.tasks.current_job import CurrentJob, attempt_of, running_job
 from rota.tasks.events import Event, EventKind
 from rota.tasks.hooks.registry import EnqueueCall, FailedAttempt
+from rota.tasks.redaction.errors import original_of
 from rota.tasks.redaction.values import REDACTED, Redactor, has_mail
 
 try:
@@ -42,18 +43,23 @@ log = logging.getLogger("rota")
 
 _HEADERS = {"sentry-trace": "sentry-trace", "sentry-baggage": "baggage"}
 """Sentry's trace headers by their names in a job's metadata, where `baggage` is OpenTelemetry's."""
-_FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra")
+_FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra", "transaction")
 """The parts of an event that may quote an argument."""
+_SCOPE_KEY = "rota.scope"
+"""An attribute that leads from a span or a log to its job, also in a thread that has only Sentry's scope. It is not sent."""
+_redactor = Redactor()
 _instrumented: WeakSet[Rota] = WeakSet()
+_processors: WeakValueDictionary[int, partial[Any]] = WeakValueDictionary()
+"""The event processors of jobs' scopes, by their `id`. The scopes keep them alive."""
 
 
 def instrument(app: Rota) -> None:
     """Report the app's failed jobs to Sentry. Call it at the top level of the module that creates the app.
 
     A job that fails for good becomes one event, named after its task, in the trace of the request that enqueued it. The event
-    has what the task told Sentry, and none of its secret arguments. A second call logs a warning and changes nothing.
+    has what the task told Sentry, and none of its secret arguments. Nor do the spans and logs that Sentry records in a job.
 
-    If a batch's call raises, its jobs share one event.
+    If a batch's call raises, its jobs share one event. A second call of `instrument` logs a warning and changes nothing.
 
     >>> from rota import Rota
     >>> instrument(Rota("memory://"))
@@ -126,8 +132,50 @@ class _Hooks:
                 sentry_sdk.continue_trace({header: metadata[name] for name, header in _HEADERS.items() if name in metadata})
             sentry_sdk.get_current_scope().set_transaction_name(job.task, source="task")
             scope.set_context("rota", {"id": job.id, "task": job.task, "queue": job.queue, "attempt": job.attempt})
-            sentry_sdk.get_current_scope().add_event_processor(partial(_without_secrets, job))
+            processor = partial(_without_secrets, job)
+            sentry_sdk.get_current_scope().add_event_processor(processor)
+            if sentry_sdk.is_initialized():
+                _mask_spans_and_logs(sentry_sdk.get_client().options)
+                _processors[id(processor)] = processor
+                sentry_sdk.get_current_scope().set_attribute(_SCOPE_KEY, id(processor))
             yield
+
+
+def _mask_spans_and_logs(options: dict[str, Any]) -> None:
+    """Wrap the application's callbacks. Sentry has no processors for these items."""
+    for name, mask in (
+        ("before_send_span", _masked_span),
+        ("before_send_log", _masked_item),
+        ("before_send_metric", _masked_item),
+    ):
+        own = options.get(name)
+        if getattr(own, "func", None) is not mask:
+            options[name] = partial(mask, own)
+
+
+def _masked_span(own: Callable[[Any, Any], Any] | None, span: Any, hint: Any) -> Any:
+    span = _masked_item(None, span, hint)
+    if own is not None:
+        with suppress(Exception):  # Sentry would send the unmasked span, as it would for `None`
+            return own(span, hint) or span
+    return span
+
+
+def _masked_item(own: Callable[[Any, Any], Any] | None, item: Any, hint: Any) -> Any:
+    attributes = item["attributes"]
+    processor = _processors.get(attributes.pop(_SCOPE_KEY, 0))
+    job = _instrumented_job() if processor is None else processor.args[0]
+    if job is not None:
+        secrets = secrets_of(job)
+        item |= {name: secrets.shown(item[name]) for name in ("name", "body") if name in item}
+        # A measurement may have a secret name, such as `time_to_first_token`.
+        attributes |= _without(secrets, {name: each for name, each in attributes.items() if type(each) is not float})
+    return item if own is None else own(item, hint)
+
+
+def _instrumented_job() -> CurrentJob | None:
+    job = running_job()
+    return job if job is not None and any(job.task in app.tasks for app in list(_instrumented)) else None
 
 
 def _is_ignored(remote: RemoteError) -> bool:
@@ -150,19 +198,18 @@ def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
             for frame in (stack.get("stacktrace") or {}).get("frames", ()):
                 frame.pop("vars", None)
     secrets = secrets_of(job)
-    redactor = Redactor()
-    return event | {name: _without(secrets, redactor, event[name]) for name in _FREE_TEXT if name in event}
+    return event | {name: _without(secrets, event[name]) for name in _FREE_TEXT if name in event}
 
 
-def _without(secrets: Secrets, redactor: Redactor, value: Any) -> Any:
+def _without(secrets: Secrets, value: Any) -> Any:
     match value:
         case str():
             return secrets.shown(value)
         case list() | tuple():
-            return [_without(secrets, redactor, each) for each in value]
+            return [_without(secrets, each) for each in value]
         case dict():
             return {
-                name: str(REDACTED) if redactor.is_secret(str(name), each) else _without(secrets, redactor, each)
+                name: str(REDACTED) if _redactor.is_secret(str(name), each) else _without(secrets, each)
                 for name, each in value.items()
             }
         case int() | float() | None:
@@ -183,6 +230,11 @@ def _without_logged_failure(event: Any, hint: Any) -> Any:
 @add_global_event_processor
 def _masked_in_hooks(event: Any, hint: Any) -> Any:
     """Mask the events of hooks that run after an attempt, and so outside its scope."""
-    job = running_job()
-    is_instrumented = job is not None and any(job.task in app.tasks for app in list(_instrumented))
-    return _without_secrets(job, event, hint) if job is not None and is_instrumented else event
+    if (job := _instrumented_job()) is None:
+        return event
+    logged = hint.get("exc_info", (None, None))[1]
+    if "exception" in event and (error := original_of(logged)) is not logged:  # the stand-in of a log record has no variables
+        exc_info: Any = type(error), error, task_traceback(error)
+        mechanism = event["exception"]["values"][-1].get("mechanism")
+        event["exception"] = event_from_exception(exc_info, mechanism=mechanism)[0]["exception"]
+    return _without_secrets(job, event, hint)

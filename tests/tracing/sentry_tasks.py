@@ -22,6 +22,10 @@ class ToFile(Transport):
         if event := envelope.get_event():
             with Path(os.environ["SENTRY_EVENTS"]).open("a") as file:
                 file.write(json.dumps(event) + "\n")
+        for item in envelope.items:
+            if item.type in ("span", "log"):
+                with Path(os.environ["SENTRY_EVENTS"]).open("a") as file:
+                    file.writelines(json.dumps(each) + "\n" for each in json.loads(item.get_bytes())["items"])
 
 
 integrations = [LoggingIntegration(event_level=logging.ERROR), DedupeIntegration()]
@@ -75,6 +79,35 @@ def send_mail():
     thread.on_failure(lambda job, failure: failure.final and sentry_sdk.capture_message(str(failure.error)))
     thread.enqueue("hook", "hunter" + "2!")
     app.drain()
+
+
+def trace_job():
+    """A job quotes its secret in spans and a log, and its hook fails."""
+
+    def rename(span, _hint):
+        span["name"] += "!"
+
+    def request(url, scope):
+        with sentry_sdk.scope.use_scope(scope), sentry_sdk.start_span(name=f"GET {url}", attributes={"url.full": url}):
+            sentry_sdk.logger.warning("asked {url}", url=url)
+
+    @app.task(name="upload")
+    def upload(token: str) -> None:
+        thread = threading.Thread(target=request, args=(f"/files?k={token}", sentry_sdk.get_current_scope().fork()))
+        thread.start()
+        thread.join()
+
+    @upload.on_success
+    def notify(job, _result):
+        url = "/done?k=" + job.arguments["token"]
+        request(url, sentry_sdk.get_current_scope())
+        raise OSError("down")
+
+    options = {"default_integrations": False, "integrations": integrations, "before_send_span": rename}
+    sentry_sdk.init("http://key@127.0.0.1/1", transport=ToFile, traces_sample_rate=1, **options)
+    upload.enqueue("hunter" + "2!")
+    app.drain()
+    sentry_sdk.flush()
 
 
 def main():

@@ -32,6 +32,16 @@ def test_no_event_has_the_text_of_a_mail_or_a_secret_from_a_hook(tmp_path):
     assert '"vars"' not in mail
 
 
+def test_spans_logs_and_the_variables_of_a_hook_are_masked(tmp_path):
+    _, lines = run("trace_job", tmp_path)
+    assert [each for each in lines if "hunter2!" in each or "rota.scope" in each] == []
+    items = list(map(json.loads, lines))
+    texts = {each.get("name") or each.get("body") for each in items}
+    assert texts >= {"GET /files?k=[redacted]!", "GET /done?k=[redacted]!", "asked /files?k=[redacted]"}
+    [event] = [each for each in items if "exception" in each]
+    assert event["exception"]["values"][-1]["stacktrace"]["frames"][-1]["vars"]["url"] == "'/done?k=[redacted]'"
+
+
 @pytest.mark.parametrize("instrumented", [True, pytest.param(False, marks=pytest.mark.slow)])
 def test_a_failed_job_is_one_event_with_what_its_task_has_set(instrumented, tmp_path):
     printed, lines = run("main", tmp_path, instrumented=instrumented)
