@@ -30,6 +30,7 @@ from rota.admin.celery_jobs import Ending, Notice
 from rota.celery import django_connections, events
 from rota.celery.message import Message
 from rota.celery.publisher import forget_retry, latest
+from rota.celery.secrets import secrets_of_request
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
 
@@ -169,7 +170,8 @@ class Reporter:
         if ending.claimed:
             self._report_overdue_end(ending, request, error)
         elif ending.lost:
-            end_once(self._url, ending.id, request._context, partial(fail, request, error))
+            with secrets_of_request(request).masking_logs():  # its errbacks and handlers may quote the arguments
+                end_once(self._url, ending.id, request._context, partial(fail, request, error))
         else:
             report = partial(revoke, request, terminated=ending.running, expired=ending.expired)
             end_once(self._url, ending.id, request._context, report)

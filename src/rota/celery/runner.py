@@ -40,6 +40,7 @@ from rota.celery.control import TERMINATED
 from rota.celery.message import ENVELOPE, Message
 from rota.celery.reporter import arguments_of, end_once, fail, failed_with, revoke
 from rota.celery.revocations import revocations_at
+from rota.celery.secrets import arguments_seen, has_secret_parameter
 from rota.celery.settings import settings_of
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
@@ -187,6 +188,10 @@ class Runner:
             raise Snooze(1) from None  # the task has not started
         request = self._request(task, message, redelivered=redelivered)
         attempt = cast(Attempt, attempt_of(job))
+        is_summarized = isinstance(arguments["args"], str) or isinstance(arguments["kwargs"], str)
+        if is_summarized or has_secret_parameter(task):
+            for each in arguments_seen(request):
+                attempt.note_value(each)
         if revoked or _has_expired(request):
             decline_start(attempt)
             with self._or_later(message, expired=not revoked):

@@ -33,6 +33,7 @@ from rota.admin.arguments import can_enqueue
 from rota.celery import beat, checks, command, event_log, features, transfer
 from rota.celery.control import Control
 from rota.celery.runner import Runner
+from rota.celery.secrets import secrets_of_request
 from rota.celery.values import values_at
 from rota.tasks.redaction.values import Redactor
 
@@ -265,6 +266,27 @@ def test_a_call_hides_arguments_with_its_own_summary(worker):
     result = shop.echo.s("4242-secret").set(argsrepr="(<card>,)").delay()
     assert get(result) == "4242-secret"
     assert "4242-secret" not in str(Redactor().arguments(jobs_of(result)[0].row))
+
+
+@pytest.mark.parametrize(
+    ("args", "kwargs", "options"),
+    [
+        (["made-up-7715"], {}, {}),
+        (["made-up-7715"], {}, {"argsrepr": "hidden"}),
+        ([], {"token": "made-up-7715"}, {"kwargsrepr": "hidden"}),
+        ([], {"token": "made-up-7715"}, {"compression": "gzip"}),
+    ],
+)
+def test_a_stored_error_loses_the_secrets_that_the_task_got(worker, args, kwargs, options):
+    job = ended(shop.pay.apply_async(["order-of-ada", *args], kwargs, **options))
+    assert job.reason.endswith("order-of-ada was refused with [redacted]")
+
+
+def test_the_secrets_of_unpickled_arguments_are_found():
+    login = SimpleNamespace(token=b"made-up-7715")
+    login.owner = login
+    request = SimpleNamespace(task=shop.pay, args=(Decimal(1),), kwargs={"login": login})
+    assert secrets_of_request(request).stored(repr(login.token)) == "b'[redacted]'"
 
 
 @pytest.mark.parametrize("value", ["it's", "x" * 2000, [[[[[1]]]]], {"b": 1, "a": None}])

@@ -84,6 +84,11 @@ def fail(message):
     raise ValueError(message)
 
 
+@app.task(bind=True)
+def pay(self, order, token=None, login=None):
+    raise ValueError(f"{order} was refused with {token}")
+
+
 @app.task(bind=True, max_retries=1)
 def flaky(self, tries, change=False, **_):
     if self.request.retries + 1 < tries:
