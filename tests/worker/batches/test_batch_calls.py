@@ -72,10 +72,10 @@ def test_further_secret_words_apply_to_all_items():
         assert shown() == ["[redacted]"]
 
 
-def test_a_short_secret_of_another_item_is_stored_but_not_shown():
+def test_a_doubtful_secret_of_another_item_is_stored_but_not_shown():
     with Rota("memory://", job_logs="all") as app:
-        task = app.batch(size=2, wait=HOUR, name="sync")(lambda items: print(*(each["cvv"] for each in items)))
-        job, _ = task.enqueue_many([({"cvv": 737},), ({"cvv": 747},)])
+        task = app.batch(size=2, wait=HOUR, name="sync")(lambda items: print(*(each["session_id"] for each in items)))
+        job, _ = task.enqueue_many([({"session_id": 737},), ({"session_id": 747},)])
         app.drain()
         shown = [line.text for line in shown_log(app.store, job.id, Redactor(app.tasks))]
         assert (lines(job), shown) == (["737 747"], ["[redacted] [redacted]"])
