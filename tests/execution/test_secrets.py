@@ -157,12 +157,18 @@ def test_the_logged_exception_of_a_job_with_a_secret_has_frames_without_variable
     if culprit.startswith("on_"):
         getattr(call, culprit)(lambda _job, _outcome: fail(KEY))
     call.enqueue({} if culprit == "on_success" else {"token": KEY})
-    app.drain()
+
+    def print_at_once(record):  # a task's variables are freed after its record is handled
+        record.printed = record.exc_info and printed_with_variables(record)
+        return True
+
+    with caplog.filtering(print_at_once):
+        app.drain()
     records = [each for each in caplog.records if each.exc_info]
     assert len(records) == (2 if culprit == "on_failure" else 1)
     for record in records:
         assert isinstance(record.exc_info[1], RefusedError)
-        assert 'raise RefusedError("down")' in (printed := printed_with_variables(record))
+        assert 'raise RefusedError("down")' in (printed := record.printed)
         assert KEY not in printed + "".join(traceback.format_exception(record.exc_info[1]))
         assert "text = 'someone'" not in printed
         assert record.exc_info[2].tb_lasti >= 0  # Django's error mail fails otherwise
