@@ -101,9 +101,9 @@ with transaction.atomic():
 
 
 @pytest.mark.slow
-def test_an_outage_at_the_check_fails_no_enqueue_that_waits_for_a_commit(server):
-    with FaultProxy.before(server.url()) as proxy:
-        program = subprocess.Popen([sys.executable, "-c", IN_ATOMIC, proxy.url], stdin=PIPE, stdout=PIPE, text=True)
+def test_an_outage_at_the_check_fails_no_enqueue_that_waits_for_a_commit():
+    with serving() as server:
+        program = subprocess.Popen([sys.executable, "-c", IN_ATOMIC, server.url()], stdin=PIPE, stdout=PIPE, text=True)
         program.stdout.readline()
     program.communicate("the store is unavailable now\n")
     assert program.returncode == 0
