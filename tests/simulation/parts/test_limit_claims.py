@@ -3,13 +3,15 @@
 from types import SimpleNamespace
 
 import pytest
+from msgspec.structs import replace
 
 from rota import Limit
 from rota._utils.clock import SECOND, monotonic
 from rota.execution.attempt import MISSED, SHUTDOWN, Attempt
 from rota.execution.limits.rates import Reservation
-from rota.model import SUCCEEDED, Charge, Completion, FinishResult, Released, Reserved
+from rota.model import SUCCEEDED, Charge, ClaimRequest, Completion, FinishResult, Released, Reserved
 from rota.stores.base.channel import ChannelFeatures
+from rota.testing.contract.helpers import worker_row
 from rota.worker.dispatch.fetcher import PendingRequest
 from rota.worker.dispatch.limits.claims import LimitClaims
 from rota.worker.dispatch.limits.expectation import Expected
@@ -283,3 +285,24 @@ def test_the_final_outcome_of_a_job_that_outlives_a_forced_stop_is_written(parts
     worker.completer.add((attempt, SUCCEEDED))
     claims.exchange(CHANNEL, worker.id)
     assert (worker.slots.still_claimed, claims.sent[0][0]) == ([], [(attempt, SUCCEEDED)])
+
+
+def test_a_newer_job_with_a_start_time_is_left_to_a_newer_worker(parts):
+    worker = parts(rate="10/s")
+    worker.store.join(worker_row(tasks=["task"], task_versions={"task": 2}), None)
+    worker.task.enqueue()
+    request = ClaimRequest(worker.id, ("default",), 1, slots=1, starts=1)
+    admission = worker.store.admit(request, worker.app._core.limit_registry, None)
+    assert admission.starts.starts
+    worker.replies["admit"] = replace(admission, claimed=[replace(admission.claimed[0], version=2)])
+    Claims(worker)._admit(request)
+    assert (worker.started, [outcome.keeps_position for _, outcome in worker.completer.buffered(worker.id)]) == ([], [True])
+
+
+def test_no_handover_takes_the_jobs_that_are_left_to_a_newer_worker(parts):
+    worker = parts(concurrency=1)
+    terms = worker.app._core.limit_registry.handover
+    worker.poller.foreign.by_queue = {"default": ("unknown",)}
+    assert worker.limit_requests.handover(worker.id, terms, 1) is not None
+    worker.poller.foreign.by_queue = {"default": ("task",)}
+    assert worker.limit_requests.handover(worker.id, terms, 1) is None

@@ -48,7 +48,8 @@ class LimitRequests:
         if poller.turns.rotation is not None or self._fetcher.claims_suspended():  # a handover goes by due time
             return None
         queues = poller.served_queues()
-        if poller.queues.paused_tasks or poller.blocked_tasks:  # a handover cannot skip them
+        leaves_newer = any(task in self._limits.task_names for tasks in poller.foreign.by_queue.values() for task in tasks)
+        if poller.queues.paused_tasks or poller.blocked_tasks or leaves_newer:  # a handover cannot skip those tasks
             return None
         request = self._fetcher.narrow(ClaimRequest(worker, queues, size, handover=terms, skip_paused=True))
         return request if request is not None and request.queues else None
