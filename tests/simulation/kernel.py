@@ -63,6 +63,8 @@ class Kernel:
         } | {kind.__name__.lower(): partial(kind, self) for kind in (Lock, Event, Condition, Queue, Future, Wakeup)}
         with ExitStack() as stack:
             stack.enter_context(patch.multiple(primitives, **replacements))
+            stack.enter_context(patch("rota.stores.shared.write_groups._new_lock", replacements["lock"]))
+            stack.enter_context(patch("rota._utils.own_threads._current", Local()))
             stack.enter_context(patch("time.sleep", partial(self._sleep_if_simulated, time.sleep)))
             stack.enter_context(virtual_time(lambda: self._nanoseconds, lambda: self._nanoseconds + EPOCH * 10**9))
             stack.callback(random.setstate, random.getstate())
@@ -231,6 +233,26 @@ class Lock(Queue):
 
     def __exit__(self, *_: object) -> None:
         self.put(None)
+
+    def acquire(self, timeout: float = -1) -> bool:
+        if timeout >= 0 and not self._items:
+            self._changed.wait(timeout)
+            if not self._items:
+                return False
+        self.get()
+        return True
+
+    release = __exit__
+
+
+class Local:
+    """Like `threading.local`."""
+
+    def __getattr__(self, name: str) -> object:
+        return getattr(getcurrent(), f"local_{name}")
+
+    def __setattr__(self, name: str, value: object) -> None:
+        setattr(getcurrent(), f"local_{name}", value)
 
 
 class Thread:

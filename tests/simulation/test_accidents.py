@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from rota import State
+from simulation.network import Weather
 from simulation.world import World
 
 
@@ -92,5 +93,22 @@ def test_no_job_ends_wrongly_when_the_store_loses_its_last_writes(workers: int, 
             with world.losing_writes(outage=rng.uniform(0.01, 0.2)):
                 world.kernel.sleep(rng.uniform(0.01, 0.5))
         world.settle()
+
+    World(workload="workflows", seed=seed).check(scenario)
+
+
+def test_a_shared_write_loses_repeats_and_stalls_no_step(seed: int) -> None:
+    def scenario(world: World) -> None:
+        rng = world.random
+        world.set_weather(Weather(late=0.02, lost=0.05, stall=0.005))
+        for _ in range(3):
+            link = world.start_worker(concurrency=8)
+            for _ in range(12):
+                world.enqueue("stepped", seconds=0.002)
+            world.kernel.sleep(rng.uniform(0, rng.choice((0.03, 1))))
+            world.kill(link)
+        world.start_worker(concurrency=8)
+        world.settle()
+        assert world.counts["shared writes"]
 
     World(workload="workflows", seed=seed).check(scenario)

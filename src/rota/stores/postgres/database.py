@@ -32,6 +32,7 @@ from rota.stores.postgres.watch import PostgresWatch
 from rota.stores.shared import transfer_lock
 from rota.stores.shared.chunks import Peekable
 from rota.stores.shared.lifecycle import Once
+from rota.stores.shared.write_groups import SERVER_PATIENCE, WriteGroups
 from rota.stores.sql import rows
 from rota.stores.sql.database import Connection, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
@@ -241,6 +242,9 @@ class PostgresDatabase:
 
     def under_transfer_lock(self, lock_id: str, func: Callable[[RunQuery], T]) -> T:
         return self.transaction(lambda run: under_transfer_lock(run, self._queries.schema, lock_id, func))
+
+    def write_groups(self) -> WriteGroups[Any]:
+        return WriteGroups(SERVER_PATIENCE)
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         if isinstance(jobs, list) and len(jobs) == 1:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Iterable, Sequence
-from typing import Protocol, TypeVar
+from typing import Any, Protocol, TypeVar
 
 from rota._utils.clock import Micros
 from rota._utils.wakeup import Wakeup
@@ -12,6 +12,7 @@ from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferL
 from rota.stores.base.dialect import Command, Dialect, Params, Queries, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.waiters import JobWatch
+from rota.stores.shared.write_groups import WriteGroups
 
 T = TypeVar("T")
 
@@ -150,6 +151,10 @@ class Database(Protocol):
         ...
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]: ...
+
+    def write_groups(self) -> WriteGroups[Any]:
+        """Return new groups for one kind of write."""
+        ...
 
     def set_idle(self, worker: str, asleep: bool) -> None: ...
 

@@ -14,6 +14,7 @@ from rota.stores.base.dialect import Dialect, Params, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
 from rota.stores.shared.chunks import chunked
 from rota.stores.shared.options import flag, seconds
+from rota.stores.shared.write_groups import WriteGroups
 from rota.stores.sql import migrate as sql_migrate
 from rota.stores.sql.database import Connection, RunQuery, Send
 from rota.stores.sql.dependencies.links import Linker
@@ -72,6 +73,8 @@ def open_memory(url: str = "memory://") -> SqlStore:
     return SqlStore(SqliteDatabase("memory://", MemoryEngine(), {}, auto_migrate=True))
 
 
+_GROUP_PATIENCE = 1.0
+"""The most seconds that a group of writes waits for the previous one. It is long, because writes cannot overlap anyway."""
 _NO_RETURNING = {"insert_one": "insert_one_no_returning", "insert_item": "insert_item_no_returning"}
 """Maps each query that inserts a single job to its faster variant, which has no `returning` clause."""
 
@@ -184,6 +187,13 @@ class SqliteDatabase:
     def under_transfer_lock(self, lock_id: str, func: Callable[[RunQuery], T]) -> T:
         self.open()
         return self._engine.write(lambda cursor: transfer_lock.under_transfer_lock(cursor, lock_id, func), durable=True)
+
+    def write_groups(self) -> WriteGroups[Any]:
+        return WriteGroups(_GROUP_PATIENCE, self._may_share_write)
+
+    def _may_share_write(self) -> bool:
+        # A commit in memory is not worth sharing. A thread inside a write would wait for a group that waits for its lock.
+        return isinstance(self._engine, FileEngine) and not self._engine.is_writer
 
     def insert(self, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
         current_time = machine_now() if now is None else now

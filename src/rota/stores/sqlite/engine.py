@@ -278,6 +278,11 @@ class FileEngine:
             reader.execute("begin")
             return commit(reader, func)
 
+    @property
+    def is_writer(self) -> bool:
+        """Whether this thread is inside a write."""
+        return self._writer_thread == threading.get_ident()
+
     def write(self, func: Callable[[Cursor], T], durable: bool) -> T:
         return self._with_writer(lambda writer: self._transaction(writer, func), durable)
 
@@ -288,7 +293,7 @@ class FileEngine:
 
     def _with_writer(self, write: Callable[[sqlite3.Connection], T], durable: bool) -> T:
         """Call `write` with sole use of the write connection. A `durable` write is synced to disk when it commits."""
-        if self._writer_thread == threading.get_ident():  # it would deadlock, and block all other processes
+        if self.is_writer:  # it would deadlock, and block all other processes
             raise nested_write_error(self.path)
         lock = self._writing
         lock_waits.acquire(lock)

@@ -11,6 +11,7 @@ from functools import partial
 from queue import SimpleQueue
 
 from rota._utils.clock import SECOND, monotonic
+from rota._utils.own_threads import mark_own_thread
 from rota.execution.attempt import Attempt
 from rota.execution.isolation.pool import ChildPool
 from rota.execution.outcomes import failed_to_run
@@ -97,6 +98,7 @@ class Threads:
                 self._start_attempts([next_attempt])
 
     def _work(self) -> None:
+        mark_own_thread()
         while (work := self._inbox.get()) is not None:
             if not self._serve(work if isinstance(work, Attempt) else self._dispatch(work)):
                 break

@@ -34,7 +34,6 @@ _TYPES = {
     **dict.fromkeys(("entries", "ranges", "held_ranges"), "jsonb"),
     **dict.fromkeys(("position", "expires", "expires_at", "max_due", "max_bytes", "first_due", "first_expiry"), "bigint"),
     **dict.fromkeys(("count", "records_starts", "at_most_once", "attempted", "by_key", "others"), "boolean"),
-    "known_n": "integer",
     "spared": "integer",
     "burst": "integer",
     "job_version": "integer",

@@ -21,6 +21,23 @@ where {needs_steps_mark}
 update rota_jobs set {steps_mark}
 where {needs_steps_mark}
 
+-- fragment: new_steps
+-- The steps of `claimed_steps` that are not stored yet, and whose known link, if they name one, has succeeded. `:entries` has
+-- an array for each job id: [worker, claim, name, result, the known link's name, the known link's number].
+select s.id, s.name, s.result
+from ({claimed_steps}) as s
+where (select true from rota_links where job = s.id and name = s.name and n = 0) is null
+  and (s.known_name is null
+       or (select outcome from rota_links where job = s.id and name = s.known_name and n = s.known_n) = 'succeeded')
+
+-- fragment: insert_new_steps
+-- Like `insert_step`, for each of `new_steps`.
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
+select step.id, step.name, 0, false, false, 'counted', 'succeeded', step.result, 1 + coalesce(
+    (select position from rota_links where job = step.id and position is not null order by position desc limit 1), 0
+)
+from ({new_steps}) as step
+
 -- name: holds_claim
 -- Whether this claim is current. The query takes no lock, because a lock would last as long as the caller's transaction.
 select 1 from rota_jobs where id in :ids and {is_own_claim}

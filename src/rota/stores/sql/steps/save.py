@@ -18,40 +18,35 @@ from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSIN
 from rota.stores.base.dialect import Command, Params, Queries, Row
 from rota.stores.base.steps import has_page, pages
 from rota.stores.shared.chunks import chunked
+from rota.stores.shared.steps import StepWrite
 from rota.stores.sql.database import RunQuery, Send, execute, run_queries
 from rota.stores.sql.dependencies.links import link_children
 from rota.stores.sql.insert import add
+from rota.stores.sql.rows import as_json
 
 
-def save_at_once(send: Send, worker: str, job: str, claim: int, known: Sequence[Link], name: str, result: str | None) -> bool:
-    """Try to save a new step without children in one round trip, and return whether the step was saved.
+def is_simple(known: Sequence[Link]) -> bool:
+    """Return whether `save_steps` can check these links. It checks only one, and only that the link has succeeded."""
+    return not known or (len(known) == 1 and known[0].result is None and known[0].outcome is State.SUCCEEDED)
 
-    If the step was not saved, the caller must fall back to `save_step`.
+
+def save_steps(send: Send, steps: Mapping[str, StepWrite]) -> set[str]:
+    """Try to save a new step for each of these jobs in one round trip, and return the jobs whose step was saved.
+
+    For any other job, `save_step` finds the reason.
     """
-    # The query can check only one known link, and only that the link has succeeded.
-    if len(known) > 1 or any(each.result is not None or each.outcome is not State.SUCCEEDED for each in known):
-        return False
-    params = {**claim_params(worker, job, claim), "job_id": job, "name": name, "result": result}
-    if known:
-        params |= {"known_name": known[0].name, "known_n": known[0].n}
-    else:
-        params |= {"known_name": None, "known_n": 0}
-    _, inserted, _ = send([("lock_claim", params), ("insert_claimed_step", params), ("mark_saved_step", params)])
-    return bool(inserted)
+    entries = {}
+    for job, (worker, claim, known, name, result) in steps.items():
+        known_name, known_n = (known[0].name, known[0].n) if known else (None, 0)
+        entries[job] = (worker, claim, name, result, known_name, known_n)
+    params = {"ids": list(steps), "workers": list({step.worker for step in steps.values()}), "entries": as_json(entries)}
+    _, saved = send([("lock_claims", params), ("save_steps", params)])
+    return {job for (job,) in saved}
 
 
-def save_step(
-    run: RunQuery,
-    worker: str,
-    job: str,
-    claim: int,
-    known: Sequence[Link],
-    name: str,
-    result: str | None,
-    children: Sequence[NewJob],
-    now: Micros | None,
-) -> Appended:
+def save_step(run: RunQuery, job: str, step: StepWrite, children: Sequence[NewJob], now: Micros | None) -> Appended:
     """Save a step, insert its children and link the job to them, in the current transaction."""
+    worker, claim, known, name, result = step
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
     if not run("insert_step", {"job_id": job, "name": name, "result": result}):
