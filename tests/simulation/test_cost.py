@@ -1,4 +1,4 @@
-"""What a plain job costs its worker, counted without a clock, and how claims adapt to the store's round trip.
+"""What a job costs its worker, counted without a clock, and how claims adapt to the store's round trip.
 
 A feature must not ask every job a question. If a count grows, decide the matter once for each task or claim instead.
 """
@@ -17,7 +17,7 @@ from unittest.mock import patch
 import pytest
 
 import rota
-from rota import Rota
+from rota import Rota, current_job
 from rota._utils.lazy_modules import load_lazy_modules
 from rota.execution.history.recorder import HistoryRecorder
 from rota.worker import Worker
@@ -27,10 +27,14 @@ from simulation.network import Link, Weather
 from simulation.world import RemoteApp
 
 SOURCE = str(Path(rota.__file__).parent)
-INSTRUCTIONS = {"backlog": 1_154, "alone": 17_592}
+INSTRUCTIONS = {"backlog": 1_154, "alone": 17_592, "one step": 8_980, "five steps": 27_856}
 """Rota's own bytecode instructions for each job, as measured on Python 3.11. Lower them when they fall."""
 TOLERANCE = 0.02
 """By how much a count may differ, as it does between environments."""
+
+
+def double(number: int) -> int:
+    return 2 * number
 
 
 @dataclass
@@ -41,6 +45,8 @@ class Site:
     producer: Rota
     seconds: float = 0.0
     """How long a job takes."""
+    steps: str = ""
+    """The names of the steps that a job takes."""
     calls: Counter[str] = field(default_factory=Counter)
     started: list[int] = field(default_factory=list)
 
@@ -64,6 +70,8 @@ class Site:
 
     def _run(self, number: int) -> None:
         self.started.append(number)
+        for name in self.steps:
+            current_job().step(name, double, number)
         if self.seconds:
             self.kernel.sleep(self.seconds)
 
@@ -133,6 +141,21 @@ def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:
             site.wait_for(3_000)
         check_instructions("backlog", counts, 3_000)
         assert site.calls.total() <= 28, site.calls
+
+    simulate(scenario)
+
+
+@pytest.mark.parametrize(("case", "steps"), [("one step", "a"), ("five steps", "abcde")])
+def test_a_job_with_steps_costs_no_more_than_it_did(case: str, steps: str) -> None:
+    def scenario(site: Site) -> None:
+        site.steps = steps
+        site.enqueue(jobs=200)
+        with counting() as counts:
+            site.start()
+            while site.producer.jobs(status=["queued", "running"], limit=1):
+                site.kernel.sleep(0.1)
+        check_instructions(case, counts, 200)
+        assert site.calls.total() <= 200 * len(steps) + 100, site.calls
 
     simulate(scenario)
 

@@ -47,7 +47,10 @@ def test_an_enqueue_before_the_transaction_is_reported_once_for_each_task(shop, 
     for task in (pay, pay, refund):
         task.enqueue()
     app.drain()
-    assert [message.partition(" sent a job, signal or message before it opened")[0] for message in caplog.messages] == ["pay", "refund"]
+    assert [message.partition(" sent a job, signal or message before it opened")[0] for message in caplog.messages] == [
+        "pay",
+        "refund",
+    ]
     assert len(app.jobs(task=receipt, status="succeeded")) == 3
 
 

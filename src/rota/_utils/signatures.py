@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import inspect
 import sys
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from contextlib import suppress
+from functools import partial
+from types import FunctionType, MethodType
 from typing import Any
+
+_MAX_WRAPPERS = 20
 
 
 def read_signature(function: Callable[..., Any], *, follow_wrapped: bool = True) -> inspect.Signature:
@@ -19,6 +23,43 @@ def read_signature(function: Callable[..., Any], *, follow_wrapped: bool = True)
 
         return inspect.signature(function, follow_wrapped=follow_wrapped, annotation_format=Format.FORWARDREF)
     return inspect.signature(function, follow_wrapped=follow_wrapped)
+
+
+def plain_function(function: object) -> FunctionType | None:
+    """Return the function from whose code and annotations `read_signature` would take the return annotation, if that is plain.
+
+    It may be behind a bound method, a `partial` or `functools.wraps`.
+    """
+    for _ in range(_MAX_WRAPPERS):
+        if type(function) is MethodType:
+            function = function.__func__
+        elif type(function) is partial and not vars(function):
+            function = function.func
+        elif type(function) is not FunctionType or "__signature__" in function.__dict__:
+            return None
+        elif "__wrapped__" in function.__dict__:
+            function = function.__dict__["__wrapped__"]
+        else:
+            return function
+    return None
+
+
+def return_annotation(function: FunctionType) -> object:
+    """Return the annotation as it is written, or `Signature.empty`."""
+    annotations = read_annotations(function) if sys.version_info >= (3, 14) else function.__annotations__
+    return annotations.get("return", inspect.Signature.empty)
+
+
+def positional_names(function: Callable[..., Any], *, follow_wrapped: bool) -> Sequence[str]:
+    """Return the names of the parameters that a call can fill by position, or none if they are unknown."""
+    is_bound = type(function) is MethodType
+    unbound = function.__func__ if type(function) is MethodType else function
+    if type(unbound) is FunctionType and "__signature__" not in unbound.__dict__ and not follow_wrapped:
+        return unbound.__code__.co_varnames[is_bound : unbound.__code__.co_argcount]
+    with suppress(Exception):  # some built-in functions have no signature, and a proxy may raise anything
+        parameters = read_signature(function, follow_wrapped=follow_wrapped).parameters.values()
+        return [each.name for each in parameters if each.kind in (each.POSITIONAL_ONLY, each.POSITIONAL_OR_KEYWORD)]
+    return []
 
 
 def read_annotations(owner: Any) -> dict[str, Any]:

@@ -11,10 +11,15 @@ from contextvars import copy_context
 from functools import partial
 from typing import Any, TypeGuard, TypeVar
 
+from rota._utils.fork import in_every_child
 from rota._utils.loops import running_loop
 from rota._utils.modules import imported_module
+from rota._utils.own_threads import mark_own_thread
 
 T = TypeVar("T")
+
+_SPARE_SECONDS = 0.05
+"""How long a spare thread waits for more work. This also delays the end of the process."""
 
 
 async def in_new_thread(call: Callable[[], T], name: str = "rota-inline") -> T:
@@ -33,10 +38,14 @@ async def call_blocking(call: Callable[[], T], *, in_place: bool) -> T:
 
 
 class SerialThread:
-    """Runs the blocking calls of coroutines one after another, in one thread that lasts while there are any."""
+    """Runs the blocking calls of coroutines one after another, in one thread that lasts while there are any.
 
-    def __init__(self, name: str) -> None:
+    With `spares`, that thread is borrowed.
+    """
+
+    def __init__(self, name: str, spares: SpareThreads | None = None) -> None:
         self._name = name
+        self._spares = spares
         self._calls: deque[tuple[Callable[[], None], Callable[[threading.Thread | None], None]]] = deque()
         self._lock = threading.Lock()
 
@@ -69,7 +78,10 @@ class SerialThread:
             is_first = len(self._calls) == 1
         if is_first:
             try:
-                threading.Thread(target=self._serve, name=self._name, daemon=False).start()
+                if self._spares is None:
+                    threading.Thread(target=self._serve, name=self._name, daemon=False).start()
+                else:
+                    self._spares.start(self._serve, self._name)
             except RuntimeError:  # the interpreter is exiting, or the system is out of threads
                 self._serve()
         if (ending := await ended) not in (None, threading.current_thread()):
@@ -81,12 +93,58 @@ class SerialThread:
     def _serve(self) -> None:
         is_last = False
         while not is_last:
-            run, report = self._calls[0]
-            run()
+            self._calls[0][0]()
             with self._lock:
-                self._calls.popleft()
+                report = self._calls.popleft()[1]  # frees the copy of the context before the caller goes on
                 is_last = not self._calls
-            report(threading.current_thread() if is_last else None)
+            report(threading.current_thread() if is_last and self._spares is None else None)
+
+
+class SpareThreads:
+    """Threads that wait a moment for more work before they end. Their number has no bound, so no work waits for other work.
+
+    Work is handed over before a thread is woken or started, so an interruption of that leaves no thread waiting.
+    """
+
+    def __init__(self) -> None:
+        self._work: deque[Callable[[], None]] = deque()
+        self._idle: list[threading.Lock] = []
+        """The lock on which each idle thread waits."""
+        in_every_child(self._work.clear)
+        in_every_child(self._idle.clear)
+
+    def start(self, work: Callable[[], None], name: str) -> None:
+        """Raises `RuntimeError` if the work needs a new thread that cannot be started."""
+        self._work.append(work)
+        try:
+            self._idle.pop().release()
+        except IndexError:
+            try:
+                threading.Thread(target=self._serve, name=name, daemon=False).start()
+            except RuntimeError:
+                with suppress(ValueError):  # another thread has taken the work
+                    self._work.remove(work)
+                    raise
+
+    def _serve(self) -> None:
+        mark_own_thread()
+        is_needed = True
+        while is_needed:
+            while work := self._next_work():
+                work()
+            woken = threading.Lock()
+            woken.acquire()
+            self._idle.append(woken)
+            if not woken.acquire(timeout=_SPARE_SECONDS):
+                with suppress(ValueError):  # it has just been chosen for more work
+                    self._idle.remove(woken)
+                    is_needed = False
+
+    def _next_work(self) -> Callable[[], None] | None:
+        try:
+            return self._work.popleft()
+        except IndexError:
+            return None
 
 
 def run_to_end(coroutine: Coroutine[Any, Any, T] | Generator[Any, Any, T]) -> T:

@@ -226,6 +226,12 @@ class Signature:
         """Raise `ArgumentsError` if the return annotation is not serializable."""
         self._resolve_result()
 
+    def keep_only_result(self) -> None:
+        """Resolve the return annotation, and let go of the function and so of its closure. Raises like `check_result`."""
+        self.check_result()
+        self.returns_set()
+        self._function = object
+
     def returns_value(self) -> bool:
         """Return whether the function has a return annotation other than `None`."""
         return signature_of(self._function, self._name).return_annotation not in (Parameter.empty, None, "None", type(None))

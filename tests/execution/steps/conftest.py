@@ -1,6 +1,7 @@
 """Fixtures: a monotonic clock that tests move, and the parts of a run."""
 
 import time
+from contextlib import contextmanager
 
 import pytest
 
@@ -42,12 +43,20 @@ class Parts:
         self.replay.arrive(call, step if step in self.journal.saved else None)
         return call
 
+    @contextmanager
+    def running(self, call):
+        self.replay.begin_function(call)
+        try:
+            yield
+        finally:
+            self.replay.end_function(call)
+
     def save(self, call):
         self.replay.add(call, call.step, "null")
         self.replay.leave(call)
 
     def complete(self, step, flow=None):
-        with self.replay.running(call := self.call(step, flow)):
+        with self.running(call := self.call(step, flow)):
             pass
         self.save(call)
 

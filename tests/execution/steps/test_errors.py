@@ -69,7 +69,7 @@ def test_an_unread_error_is_written_once_when_the_task_goes_on_and_is_not_caught
 def test_an_error_that_a_sibling_may_have_caught_is_forgotten_only_if_it_leaves_the_task(parts, leaves):
     first = parts()
     error = OSError()
-    with first.replay.running(call := first.call("charge")):
+    with first.running(call := first.call("charge")):
         first.errors.raised(call, error)
     first.replay.leave(call)  # the task gets the error at its turn
     first.errors.note(call_by(threading.current_thread()))

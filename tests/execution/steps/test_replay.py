@@ -36,7 +36,7 @@ def after(parts, steps):
 
 def test_an_outcome_is_held_until_the_steps_that_had_begun_before_it_are_called(parts):
     first = parts()
-    with first.replay.running(first.call("slow")):
+    with first.running(first.call("slow")):
         first.complete("fast")
     second = parts(first)
     fast = second.call("fast")
@@ -47,10 +47,10 @@ def test_an_outcome_is_held_until_the_steps_that_had_begun_before_it_are_called(
 
 def test_a_beginning_is_recorded_once(parts):
     first = parts()
-    with first.replay.running(first.call("slow")):
+    with first.running(first.call("slow")):
         first.complete("fast")
     second = parts(first)
-    with second.replay.running(second.call("slow")):
+    with second.running(second.call("slow")):
         second.replay.leave(second.call("fast"))
         second.complete("new")
     assert [name for name, _ in second.journal.unwritten()] == ["new"]
@@ -72,7 +72,7 @@ def test_a_new_step_waits_for_the_saved_ones(parts):
 def test_a_step_after_a_retried_one_overtakes_only_the_steps_of_the_failed_run(parts, saved_after_the_failure):
     first = parts()
     error = OSError()
-    with first.replay.running(flaky := first.call("flaky")):
+    with first.running(flaky := first.call("flaky")):
         pass
     first.errors.raised(flaky, error)
     first.replay.leave(flaky)
@@ -91,7 +91,7 @@ def test_a_replayed_error_lets_no_new_step_overtake(parts):
     first = parts()
     error = OSError()
     for step, raised in (("caught", KeyError()), ("flaky", error)):
-        with first.replay.running(call := first.call(step)):
+        with first.running(call := first.call(step)):
             pass
         first.errors.raised(call, raised)
         first.replay.leave(call)
@@ -113,7 +113,7 @@ def test_the_wait_for_a_missing_step_counts_from_the_end_of_the_last_function(pa
         sleeps.append(stopwatch.seconds)
         if len(sleeps) > 1:
             await asyncio.Event().wait()
-        with run.replay.running(run.call("long")):
+        with run.running(run.call("long")):
             stopwatch.seconds += 100
         stopwatch.seconds += idle
 
@@ -129,7 +129,7 @@ def test_the_timeout_grows_with_the_longest_run(parts, stopwatch):
     second = parts(first)
     assert second.replay.timeout == 5 + 2 * 10
     second.replay.leave(second.call("a"))
-    with second.replay.running(second.call("slow")):
+    with second.running(second.call("slow")):
         second.complete("b")
     assert second.replay.timeout == 5 + 2 * 10
 

@@ -11,7 +11,7 @@ import sys
 import sysconfig
 import threading
 from collections import Counter, defaultdict
-from collections.abc import Callable, Collection, Iterator
+from collections.abc import Callable, Collection, Container, Iterator
 from contextlib import contextmanager, suppress
 from contextvars import Context
 from dataclasses import dataclass, field
@@ -19,10 +19,11 @@ from functools import cached_property
 from itertools import chain
 from types import FrameType
 from typing import Any, Protocol, cast
-from weakref import WeakKeyDictionary
+from weakref import WeakKeyDictionary, WeakSet
 
 from rota._introspection import blocking
-from rota._utils.threads import is_thread
+from rota._utils.threads import current_thread_or_task, is_thread
+from rota.execution.context_marks import Copies, number_in
 from rota.execution.stacks import gc_paused, outermost_first
 from rota.tasks.current_job import CurrentJob, attempt_of, entered
 from rota.tasks.task import Task
@@ -60,13 +61,15 @@ class Activity:
     A branch is an asyncio task or a thread that has the job or its context, or that another branch waits for.
     """
 
-    def __init__(self, attempt: _ObservedAttempt, is_leftover: Callable[[Context], bool]) -> None:
-        """`is_leftover` returns whether a context belongs to a step that has ended.
+    def __init__(self, attempt: _ObservedAttempt, is_leftover: Callable[[Context], bool], step: Callable[[], object]) -> None:
+        """`is_leftover` returns whether a context belongs to a step that has ended. `step` returns the caller's step, if any.
 
         Work that such a step has left running does not count as a branch, because a replay would not start that work.
         """
         self._attempt = attempt
         self._is_leftover = is_leftover
+        self._step = step
+        self._copies = Copies()
         self._callers: WeakKeyDictionary[Any, None] = WeakKeyDictionary()
         """The branches that have made calls, the latest last."""
         self.paused: set[object] = set()
@@ -75,15 +78,23 @@ class Activity:
         """By paused asyncio task, what it has entered with `async with`. `may_call` asks the task's loop to fill this in."""
 
     def note_caller(self, flow: object) -> None:
-        """Remember a branch that calls a step or a wait. Call this method from the branch itself.
+        """Remember a branch, other than the task function, that calls a step or a wait. Call this from that branch.
 
         A pool's thread is a branch only while it works for its current future, so the future is remembered instead.
         """
-        if flow is not self._attempt.thread_or_task:
-            future = blocking.served_future(outermost_first(sys._getframe())) if is_thread(flow) else None
-            branch = future or flow
-            self._callers.pop(branch, None)
-            self._callers[branch] = None
+        future = blocking.served_future(outermost_first(sys._getframe())) if is_thread(flow) else None
+        branch = future or flow
+        self._callers.pop(branch, None)
+        self._callers[branch] = None
+
+    def existing_tasks(self, loop: object) -> Container[object]:
+        """Return the asyncio tasks that exist now."""
+        return _EarlierTasks(self._copies.number) if self._is_only_task() else WeakSet(_all_tasks(loop))
+
+    def _is_only_task(self) -> bool:
+        """Return whether the caller is an async task function, outside steps, and no other asyncio task has its context."""
+        flow = current_thread_or_task()
+        return flow is self._attempt.thread_or_task and not is_thread(flow) and self._step() is None and self._copies.are_gone()
 
     @contextmanager
     def pausing(self, flow: object) -> Iterator[None]:
@@ -133,11 +144,25 @@ class Activity:
     def _walk(self, waiting: Collection[object], caller: FrameType, *, whole: bool, held: Collection[object] = ()) -> _Walk:
         walk = _Walk(self._attempt, waiting, caller, self._is_leftover)
         walk.held = held
-        for branch in chain([self._attempt.thread_or_task], reversed(list(self._callers)), walk.threads(), walk.tasks()):
+        is_only_task = self._is_only_task()
+        tasks = () if is_only_task else walk.tasks()
+        for branch in chain([self._attempt.thread_or_task], reversed(list(self._callers)), walk.threads(), tasks):
             walk.visit(branch)
             if walk.survey.busy_at is not None and not whole:
                 break
+        if is_only_task and len(walk.survey.idle) <= 1:
+            walk.survey.loops.clear()  # no callback can wake a branch
         return walk
+
+
+class _EarlierTasks:
+    """The asyncio tasks that the job has not started since its context got the mark with this number."""
+
+    def __init__(self, number: int) -> None:
+        self._number = number
+
+    def __contains__(self, task: object) -> bool:
+        return not is_thread(task) and number_in(blocking.context_of(task)) < self._number
 
 
 class _Walk:
@@ -204,7 +229,7 @@ class _Walk:
         yield from (item.future for item in items if item.future not in self._visited and self._has_job(item))
 
         others = (each for each in threading.enumerate() if each not in pools and not each.name.startswith("rota-"))
-        yield from filter(self._has_job, others)
+        yield from (each for each in others if each is not threading.main_thread() and self._has_job(each))
 
     def tasks(self) -> Iterator[object]:
         """Yield the asyncio tasks that run in the job's context."""

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections import defaultdict
 from collections.abc import Iterable
-from dataclasses import dataclass, field
+from functools import partial
 from typing import NamedTuple
 
 import msgspec
@@ -90,30 +90,29 @@ class StoredError(NamedTuple):
     """The name of the mark that holds it, or `None` if the task is known to have caught it."""
 
 
-@dataclass
-class ReplayState:
+class ReplayState(Struct):
     """What earlier runs of a job have saved, besides the values."""
 
-    errors: dict[str, StoredError] = field(default_factory=dict)
+    errors: dict[str, StoredError] = {}
     """By the `ended` event of the call."""
-    events: defaultdict[str, dict[str, Position]] = field(default_factory=lambda: defaultdict(dict))
+    events: defaultdict[str, dict[str, Position]] = msgspec.field(default_factory=partial(defaultdict, dict))
     """By scope, what a replay has to come to: the stored names of values and waits, and `began` and `ended` events."""
-    inside: dict[str, str] = field(default_factory=dict)
-    unordered: set[str] = field(default_factory=set)
+    inside: dict[str, str] = {}
+    unordered: set[str] = set()
     """The names that were saved before any steps ran concurrently, or by a release that did not record it."""
-    moved: set[str] = field(default_factory=set)
+    moved: set[str] = set()
     """The steps whose values have the place of a mark."""
-    skipped: set[str] = field(default_factory=set)
+    skipped: set[str] = set()
     seconds: float | None = None
     """Set if steps ran concurrently: the longest time that a run took to begin one."""
     strict: bool = False
-    retried_at: dict[str, Position] = field(default_factory=dict)
+    retried_at: dict[str, Position] = {}
     """By `ended` event, where its error was last forgotten. The events before that are from runs in which the step failed."""
-    overtaken: set[str] = field(default_factory=set)
+    overtaken: set[str] = set()
     """The `began` events of those runs."""
-    renewals: dict[str, Renewal] = field(default_factory=dict)
-    conflicts: dict[str, int] = field(default_factory=dict)
-    postponed: set[str] = field(default_factory=set)
+    renewals: dict[str, Renewal] = {}
+    conflicts: dict[str, int] = {}
+    postponed: set[str] = set()
 
     def with_outcomes(self, steps: Iterable[str], scope: str) -> list[str]:
         """Return those of these steps that have a saved value, wait or error. A call that was cancelled has done nothing."""
