@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable
+from typing import cast
 
 from msgspec.structs import replace
 
 from rota.model import Link, State
 from rota.model.workflows import Appended
+from rota.stores.base.capabilities import Capable
 from rota.stores.base.steps import JournalStore, has_links
 
 
@@ -53,6 +55,13 @@ class ReadSet:
     @property
     def has_joined(self) -> bool:
         return bool(self._joined)
+
+    def last_step(self) -> str | None:
+        """Return the name for `Completion.last_step`, if the read set is one step and the store checks it with an outcome."""
+        known = self.known()
+        if len(known) != 1 or self._joined or self.is_lost or known[0] != self.step(known[0].name):
+            return None
+        return known[0].name if "checked_outcomes" in cast(Capable, self._store()).capabilities else None
 
     def advance(self, known: Iterable[Link], last: Link) -> None:
         """Note a committed write that found the `known` links in the store. Its link `last` replaces them in the read set."""

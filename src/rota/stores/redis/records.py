@@ -296,8 +296,8 @@ def encode_job(job: NewJob) -> tuple[object, ...]:
 def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[tuple[object, ...]]]:
     """Encode completions for `finish_and_claim.lua`, and return the simple successes and the other completions.
 
-    A success is *simple* if its job stays stored and it has no reason and no charges, and no id is repeated. Simple successes
-    are sent as four columns: ids, claims, durations and results. Every other completion is encoded individually.
+    A success is *simple* if its job stays stored and it has no reason, charges or last step, and no id is repeated. Simple
+    successes are sent as four columns: ids, claims, durations and results. Every other completion is encoded individually.
     """
     ids, claims, durations = [], [], []
     results: dict[int, str] = {}  # by position, which Lua counts from one
@@ -305,12 +305,19 @@ def encode_completions(completions: Sequence[Completion]) -> tuple[object, list[
     has_repeats = len({end.id for end in completions}) < len(completions)
     for end in completions:
         outcome = end.outcome
-        if has_repeats or not end.keep or not isinstance(outcome, Succeeded) or outcome.reason is not None or end.charges:
+        if (
+            has_repeats
+            or not end.keep
+            or not isinstance(outcome, Succeeded)
+            or outcome.reason is not None
+            or end.charges
+            or end.last_step
+        ):
             # This completion is not a simple success.
             values = _encode_completion(end)
-            if end.charges or end.slack:
+            if end.charges or end.slack or end.last_step:
                 padding = [None] * (_COMPLETION_VALUES - len(values))
-                values = (*values, *padding, end.charges, end.slack or None)
+                values = (*values, *padding, end.charges, end.slack or None, end.last_step)
             rest.append(values)
             continue
         ids.append(compact_id(end.id))

@@ -46,6 +46,7 @@ _encode = msgspec.json.Encoder().encode
 _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in {"id", "args"}))
 """Returns all fields of a new job except its id and its arguments."""
 _fits_insert_alike = has_only(*BASIC_FIELDS, "key_waiting", "context")
+_last_step = attrgetter("last_step")
 COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 MERGE_FROM = 8
@@ -173,11 +174,17 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
 
     If there are charges, or if several queries write the jobs' rows, all jobs are locked first. Locking them query by query
     could deadlock with a bulk change.
+
+    A job that lacks its `last_step` has its claim hidden from these queries, so that their fences all refuse it.
     """
     calls = completion_calls(worker, completions, now)
     charging = charge_calls(worker, completions, now)
     calls = charging + calls
-    if charging or sum(query in COMPLETION_QUERIES or query == "continue_job" for query, _ in calls) > 1:
+    if any(map(_last_step, completions)):
+        steps = {each.id: (each.claim, each.last_step) for each in completions if each.last_step}
+        params = {"worker": worker, "ids": list(steps), "entries": as_json(steps)}
+        calls = [("hide_diverged_claims", params), *calls, ("restore_claims", {"ids": list(steps)})]
+    if charging or (len(calls) > 1 and sum(query in COMPLETION_QUERIES or query == "continue_job" for query, _ in calls) > 1):
         claims = {completion.id: completion.claim for completion in completions}
         calls.insert(0, ("lock_completed", _batch(worker, claims, now)))
     return calls

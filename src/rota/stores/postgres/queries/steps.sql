@@ -32,3 +32,10 @@ with saved as (
     where id = any(array(select job from saved)) and (waits is null or expires_at is not null)
 )
 select job from saved
+
+-- name: hide_diverged_claims
+-- Negate the claim number of each job that lacks its last step, if its claim is current. `:entries` has [claim, name] by id.
+update rota_jobs set claim = -claim
+where id in :ids and worker = :worker and claim = (:entries -> (id::text) ->> 0)::integer
+  and (select outcome from rota_links where job = id and name = :entries -> (id::text) ->> 1 and n = 0)
+      is distinct from 'succeeded'

@@ -38,6 +38,11 @@ select step.id, step.name, 0, false, false, 'counted', 'succeeded', step.result,
 )
 from ({new_steps}) as step
 
+-- name: restore_claims
+-- Undo `hide_diverged_claims` in the same transaction, and return the jobs.
+update rota_jobs set claim = -claim where id in :ids and claim < 0
+returning id
+
 -- name: holds_claim
 -- Whether this claim is current. The query takes no lock, because a lock would last as long as the caller's transaction.
 select 1 from rota_jobs where id in :ids and {is_own_claim}

@@ -15,3 +15,14 @@ where j.id = e.key and j.worker = json_extract(e.value, '$[0]') and j.claim = js
 select json_group_array(json_array(id)) as packed from ({new_steps});
 update rota_jobs set {steps_mark} where id in (select id from ({new_steps})) and (waits is null or expires_at is not null);
 {insert_new_steps}
+
+-- name: hide_diverged_claims
+-- Negate the claim number of each job that lacks its last step, if its claim is current. `:entries` has [claim, name] by id.
+update rota_jobs set claim = -claim
+where rowid in (
+    select j.rowid
+    from json_each(:entries) as e cross join rota_jobs as j
+    where j.id = e.key and j.worker = :worker and j.claim = json_extract(e.value, '$[0]')
+      and (select outcome from rota_links where job = j.id and name = json_extract(e.value, '$[1]') and n = 0)
+          is not 'succeeded'
+)
