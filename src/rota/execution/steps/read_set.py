@@ -4,14 +4,20 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable
-from typing import cast
+from typing import Protocol
 
 from msgspec.structs import replace
 
 from rota.model import Link, State
 from rota.model.workflows import Appended
-from rota.stores.base.capabilities import Capable
 from rota.stores.base.steps import JournalStore, has_links
+
+
+class CheckedAttempt(Protocol):
+    """The parts of `Attempt` through which the last check travels with the outcome."""
+
+    monitor: object
+    last_step: str | None
 
 
 class ReadSet:
@@ -56,12 +62,18 @@ class ReadSet:
     def has_joined(self) -> bool:
         return bool(self._joined)
 
-    def last_step(self) -> str | None:
-        """Return the name for `Completion.last_step`, if the read set is one step and the store checks it with an outcome."""
+    def leave_check(self, attempt: CheckedAttempt) -> bool:
+        """Have the store check the read set with the attempt's outcome. Return false if the run must check it itself.
+
+        It takes a worker's attempt, a read set of one step, and a store that checks outcomes.
+        """
         known = self.known()
-        if len(known) != 1 or self._joined or self.is_lost or known[0] != self.step(known[0].name):
-            return None
-        return known[0].name if "checked_outcomes" in cast(Capable, self._store()).capabilities else None
+        if attempt.monitor is None or self._joined or self.is_lost or len(known) != 1 or known[0] != self.step(known[0].name):
+            return False
+        if "checked_outcomes" not in getattr(self._store(), "capabilities", ()):  # eager mode has none
+            return False
+        attempt.last_step = known[0].name
+        return True
 
     def advance(self, known: Iterable[Link], last: Link) -> None:
         """Note a committed write that found the `known` links in the store. Its link `last` replaces them in the read set."""
