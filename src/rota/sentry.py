@@ -31,10 +31,10 @@ try:
 except ImportError as error:
     raise DriverMissing("the Sentry integration needs sentry-sdk 3 or newer: pip install 'rota[sentry]'") from error
 try:
-    from sentry_sdk.scope import add_global_event_processor
+    from sentry_sdk.scope import global_event_processors
     from sentry_sdk.utils import current_stacktrace, event_from_exception
 except ImportError as error:
-    _PARTS = "scope.add_global_event_processor, utils.current_stacktrace or utils.event_from_exception"
+    _PARTS = "scope.global_event_processors, utils.current_stacktrace or utils.event_from_exception"
     raise missing(_PARTS, library="sentry-sdk", purpose="report failed jobs") from error
 
 __all__ = ["instrument"]
@@ -45,6 +45,8 @@ _HEADERS = {"sentry-trace": "sentry-trace", "sentry-baggage": "baggage"}
 """Sentry's trace headers by their names in a job's metadata, where `baggage` is OpenTelemetry's."""
 _FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra", "transaction")
 """The parts of an event that may quote an argument."""
+_LABELS = ("tags", "contexts", "user", "request", "fingerprint")
+"""The parts of an event whose fields, like a span's attributes, are not masked by name: `token.type` is no secret."""
 _SCOPE_KEY = "rota.scope"
 """An attribute that leads from a span or a log to its job, also in a thread that has only Sentry's scope. It is not sent."""
 _redactor = Redactor()
@@ -168,8 +170,7 @@ def _masked_item(own: Callable[[Any, Any], Any] | None, item: Any, hint: Any) ->
     if job is not None:
         secrets = secrets_of(job)
         item |= {name: secrets.shown(item[name]) for name in ("name", "body") if name in item}
-        # A measurement may have a secret name, such as `time_to_first_token`.
-        attributes |= _without(secrets, {name: each for name, each in attributes.items() if type(each) is not float})
+        attributes |= _without(secrets, attributes, by_name=False)
     return item if own is None else own(item, hint)
 
 
@@ -198,20 +199,22 @@ def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
             for frame in (stack.get("stacktrace") or {}).get("frames", ()):
                 frame.pop("vars", None)
     secrets = secrets_of(job)
-    return event | {name: _without(secrets, event[name]) for name in _FREE_TEXT if name in event}
+    parts = event.keys() & {*_FREE_TEXT, *_LABELS}
+    return event | {name: _without(secrets, event[name], by_name=name in _FREE_TEXT) for name in parts}
 
 
-def _without(secrets: Secrets, value: Any) -> Any:
+def _without(secrets: Secrets, value: Any, *, by_name: bool) -> Any:
+    """Return a value without the job's secrets. With `by_name`, it also loses any field that has a secret name."""
     match value:
         case str():
             return secrets.shown(value)
         case list() | tuple():
-            return [_without(secrets, each) for each in value]
+            return [_without(secrets, each, by_name=by_name) for each in value]
         case dict():
-            return {
-                name: str(REDACTED) if _redactor.is_secret(str(name), each) else _without(secrets, each)
-                for name, each in value.items()
-            }
+            hidden = {name: str(REDACTED) for name, each in value.items() if by_name and _redactor.is_secret(str(name), each)}
+            return {name: hidden.get(name) or _without(secrets, each, by_name=by_name) for name, each in value.items()}
+        case int() if not by_name and secrets.stored(str(value)) != str(value):  # a count may equal a doubtful secret
+            return str(REDACTED)
         case int() | float() | None:
             return value
         case _:  # Sentry will send its `repr`
@@ -219,7 +222,6 @@ def _without(secrets: Secrets, value: Any) -> Any:
             return value if shown == text else shown
 
 
-@add_global_event_processor
 def _without_logged_failure(event: Any, hint: Any) -> Any:
     """Drop what Sentry's logging integration makes of the line about a failed job."""
     logged = getattr(hint.get("log_record"), "rota", None)
@@ -227,7 +229,6 @@ def _without_logged_failure(event: Any, hint: Any) -> Any:
     return None if is_reported and any(logged.task in app.tasks for app in list(_instrumented)) else event  # type: ignore[union-attr]
 
 
-@add_global_event_processor
 def _masked_in_hooks(event: Any, hint: Any) -> Any:
     """Mask the events of hooks that run after an attempt, and so outside its scope."""
     if (job := _instrumented_job()) is None:
@@ -238,3 +239,8 @@ def _masked_in_hooks(event: Any, hint: Any) -> Any:
         mechanism = event["exception"]["values"][-1].get("mechanism")
         event["exception"] = event_from_exception(exc_info, mechanism=mechanism)[0]["exception"]
     return _without_secrets(job, event, hint)
+
+
+# Before Sentry's deduplication, which would remember the dropped line's exception and then drop the job's own event.
+global_event_processors.insert(0, _without_logged_failure)
+global_event_processors.append(_masked_in_hooks)

@@ -14,7 +14,6 @@ from sentry_sdk.transport import Transport
 
 from rota import Rota, current_job
 from rota.mail import Mailer, compose
-from rota.sentry import instrument
 
 
 class ToFile(Transport):
@@ -38,6 +37,8 @@ sentry_sdk.init(
 )
 app = Rota(os.environ["SENTRY_STORE"], defaults={"max_attempts": 2, "retry": "0s"})
 if os.environ["SENTRY_INSTRUMENT"]:
+    from rota.sentry import instrument  # after `init`, which has registered Sentry's deduplication
+
     instrument(app)
 
 
@@ -87,12 +88,15 @@ def trace_job():
     def rename(span, _hint):
         span["name"] += "!"
 
+    def labels(url):
+        return {"url.full": url, "token.type": "input", "first_token_ms": 120, "code": 700 + 37}
+
     def request(url, scope):
-        with sentry_sdk.scope.use_scope(scope), sentry_sdk.start_span(name=f"GET {url}", attributes={"url.full": url}):
+        with sentry_sdk.scope.use_scope(scope), sentry_sdk.start_span(name=f"GET {url}", attributes=labels(url)):
             sentry_sdk.logger.warning("asked {url}", url=url)
 
     @app.task(name="upload")
-    def upload(token: str) -> None:
+    def upload(token: str, cvv: int, page_token: int) -> None:
         thread = threading.Thread(target=request, args=(f"/files?k={token}", sentry_sdk.get_current_scope().fork()))
         thread.start()
         thread.join()
@@ -101,13 +105,31 @@ def trace_job():
     def notify(job, _result):
         url = "/done?k=" + job.arguments["token"]
         request(url, sentry_sdk.get_current_scope())
+        sentry_sdk.set_tags({"url": url, "token.type": "input"})
+        sentry_sdk.set_context("call", labels(url))
         raise OSError("down")
 
     options = {"default_integrations": False, "integrations": integrations, "before_send_span": rename}
     sentry_sdk.init("http://key@127.0.0.1/1", transport=ToFile, traces_sample_rate=1, **options)
-    upload.enqueue("hunter" + "2!")
+    upload.enqueue("hunter" + "2!", 700 + 37, 120)
     app.drain()
     sentry_sdk.flush()
+
+
+def capture_twice():
+    """A task and a hook each capture an error that Rota also logs."""
+
+    @app.task(max_attempts=1)
+    def pay(who: str, password: str) -> None:
+        error = ValueError(who)
+        if who == "task":
+            sentry_sdk.capture_exception(error)
+        raise error
+
+    pay.on_failure(lambda _job, failure: sentry_sdk.capture_exception(failure.error))
+    for who in ("task", "hook"):
+        pay.enqueue(who, "hunter" + "2!")
+    app.drain()
 
 
 def main():

@@ -40,6 +40,17 @@ def test_spans_logs_and_the_variables_of_a_hook_are_masked(tmp_path):
     assert texts >= {"GET /files?k=[redacted]!", "GET /done?k=[redacted]!", "asked /files?k=[redacted]"}
     [event] = [each for each in items if "exception" in each]
     assert event["exception"]["values"][-1]["stacktrace"]["frames"][-1]["vars"]["url"] == "'/done?k=[redacted]'"
+    labels = {"url.full": "/done?k=[redacted]", "token.type": "input", "first_token_ms": 120, "code": "[redacted]"}
+    [span] = [each for each in items if each.get("name") == "GET /done?k=[redacted]!"]
+    assert {name: span["attributes"][name]["value"] for name in labels} == event["contexts"]["call"] == labels
+    assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "input"}
+
+
+@pytest.mark.slow
+def test_an_error_that_is_captured_and_logged_is_one_event(tmp_path):
+    _, lines = run("capture_twice", tmp_path, instrumented=False)
+    events = [event for line in lines if "exception" in (event := json.loads(line))]
+    assert sorted(event["exception"]["values"][-1]["value"] for event in events) == ["hook", "task"]
 
 
 @pytest.mark.parametrize("instrumented", [True, pytest.param(False, marks=pytest.mark.slow)])

@@ -74,6 +74,15 @@ class _StandIn(Exception):
         value = getattr(self._original, name)
         return _masked_value(value, self._mask) if isinstance(value, str | bytes | list | tuple | dict) else value
 
+    @property
+    def _handled_by_sentry(self) -> bool:
+        """Sentry sets this on an exception, so that it reports the exception only once."""
+        return getattr(self._original, "_handled_by_sentry", False)
+
+    @_handled_by_sentry.setter
+    def _handled_by_sentry(self, is_handled: bool) -> None:
+        vars(self._original)["_handled_by_sentry"] = is_handled
+
     def __str__(self) -> str:
         return self._mask(message_of(self._original))
 
