@@ -91,8 +91,13 @@ LONG = "sk-live-4eC39HqLyjWDarjtT1zdp7dcXo0aB5uN"
 @pytest.mark.parametrize(
     ("arguments", "text", "stored"),
     [
-        ({"token": "hunter2", "cvv2": 737, "password": "qwerty"}, "hunter2 737 qwerty", "[redacted] [redacted] [redacted]"),
+        (
+            {"api_key": "hunter2", "cvv2": 737, "new_password": "qwerty"},
+            "hunter2 737 qwerty",
+            "[redacted] [redacted] [redacted]",
+        ),
         ({"token": "USDC", "session_id": 404, "token_ttl": 300}, "USDC 404 300", "USDC 404 300"),
+        ({"token": "1INCH", "page_token": "100", "next_token": 500}, "1INCH 100 500", "1INCH 100 500"),
         ({"secret_name": "orders-db", "secret_maiden_name": "Lovelace"}, "orders-db Lovelace", "orders-db [redacted]"),
         ({"token": "hunter22"}, "hunter22", "[redacted]"),
         ({"card_number": 4111111111111111}, "4111111111111111", "[redacted]"),

@@ -11,8 +11,9 @@ _HARMLESS = r"(?i)(?:[a-z][a-z0-9+.-]*:(?=/))?[\w./\\ ~+-]*"
 _SCHEME = r"(?i)[a-z][a-z0-9+.-]*://"
 _SENSITIVE_SETTING = r"(?i)(?:^|[;&?#,/\s])\w*(?:password|passwd|pwd|listen_url)\s*="
 
+PASSWORD_WORDS = ("password", "passwd", "passphrase")
 _CREDENTIALS = (
-    *("password", "passwd", "passphrase", "api_key", "secret_key", "private_key"),
+    *(*PASSWORD_WORDS, "api_key", "secret_key", "private_key"),
     *("api_token", "access_token", "auth_token", "bearer_token", "refresh_token"),
     *("api_secret", "client_secret", "signing_secret", "webhook_secret"),
     *("aws_access_key_id", "secret_access_key", "aws_session_token"),

@@ -4,16 +4,15 @@ from __future__ import annotations
 
 import re
 
-from rota._utils.redaction import letters_of
+from rota._utils.redaction import is_credential, letters_of
 from rota.tasks.redaction.texts import DISTINCTIVE
-from rota.tasks.redaction.values import SECRET_WORDS, Redactor
+from rota.tasks.redaction.values import SECRET_WORDS, SHORT_SECRET_WORDS, Redactor
 
 _SECRET = "|".join(map(letters_of, SECRET_WORDS))
 _DESCRIPTION = re.compile(rf"(?:type|kind|status|(?:{_SECRET})(?:s|key)?(?:name|symbol|address|scope|policy|consent))$")
 """Ends a name such as `token_type` or `secret_name`, but not `secret_maiden_name` or `token_for_scope`."""
-_SECRET_ITSELF = re.compile(rf"(?:{_SECRET})(?<!sessionid)(?:key|code|value)?\d?$")
-"""Ends a name such as `cvv2`, but not `token_ttl`. A short `session_id` is the number of a row."""
-_PASSWORD = re.compile(r"(?:password|passwd|passphrase|pwd|secret|secretkey)\d?$")
+_SHORT_SECRET = re.compile(rf"(?:{'|'.join(SHORT_SECRET_WORDS)})(?:code|value)?\d?$")
+"""Ends a name such as `cvv2` or `new_password`, but not `password_ttl`."""
 
 
 class CertainRedactor(Redactor):
@@ -31,7 +30,7 @@ class CertainRedactor(Redactor):
             return False
         if isinstance(value, dict | list):
             return True
-        name, text = letters_of(key), str(value)
-        if len(text) >= DISTINCTIVE:
+        name = letters_of(key)
+        if len(str(value)) >= DISTINCTIVE:
             return not _DESCRIPTION.search(name)
-        return bool((_PASSWORD if text.isalpha() else _SECRET_ITSELF).search(name))
+        return is_credential(key) or bool(_SHORT_SECRET.search(name))

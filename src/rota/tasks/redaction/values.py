@@ -11,7 +11,7 @@ from itertools import zip_longest
 from types import UnionType
 from typing import Annotated, Any, Protocol, Union, get_args, get_origin, get_type_hints
 
-from rota._utils.redaction import letters_of
+from rota._utils.redaction import PASSWORD_WORDS, letters_of
 from rota._utils.signatures import read_annotations, read_signature
 from rota.codec.pending import readable_payload
 from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
@@ -22,9 +22,11 @@ from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden
 from rota.tasks.declaration.keys import FairKey, UniqueKey
 
+SHORT_SECRET_WORDS = (*PASSWORD_WORDS, "pwd", "cvv")
+"""Under these words even a short value is certainly secret. A short `token` may be a currency or the number of a page."""
 SECRET_WORDS = (
-    *("password", "passwd", "passphrase", "pwd", "secret", "token", "credential", "authorization", "cookie"),
-    *("api_key", "access_key", "private_key", "session_id", "card_number", "cvv"),
+    *(*SHORT_SECRET_WORDS, "secret", "token", "credential", "authorization", "cookie"),
+    *("api_key", "access_key", "private_key", "session_id", "card_number"),
 )
 CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
