@@ -20,6 +20,7 @@ app = Rota("memory://")
 other = Rota("memory://")
 number = 3
 class Thing: pass
+settings = type("Lazy", (), {"__class__": property(lambda _: 1 / 0)})()
 @app.task
 def greet(): ...
 def make(): return Rota("memory://")

@@ -133,11 +133,11 @@ def read_wrapper(layer: Callable[..., Any], inner: Callable[..., Any]) -> Wrappe
     wrapper.only_forwards = bool(nodes) and _uses(nodes, args) == unpacked <= 1
     forwarded = _uses(tuple(node.value for node in nodes if isinstance(node, ast.keyword) and node.arg is None), kwargs)
     wrapper.reads_kwargs = _uses(nodes, kwargs) > forwarded
-    wrapper.keywords.update(value for value in values.values() if isinstance(value, str))
+    wrapper.keywords.update(value for value in values.values() if issubclass(type(value), str))
     if _uses(nodes, args) > 1:  # it may hand them to a helper, such as a key function, or to a format string
-        helpers = [*values.values(), *(function.__globals__.get(name) for name in function.__code__.co_names)]
+        helpers: list[Any] = [*values.values(), *(function.__globals__.get(name) for name in function.__code__.co_names)]
         for helper in helpers:
-            if isinstance(helper, str):
+            if issubclass(type(helper), str):  # `isinstance` would evaluate a lazy object
                 _read_text(wrapper, helper)
             elif type(helper) is FunctionType and helper is not inner:
                 _read_uses(wrapper, nodes_of(helper.__code__), "args", "")

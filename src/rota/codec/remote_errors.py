@@ -6,6 +6,7 @@ same type name, message, frames and cause, which is what error trackers read.
 
 from __future__ import annotations
 
+import copyreg
 from collections import deque
 from collections.abc import Iterable
 from functools import lru_cache
@@ -60,7 +61,7 @@ def describe_error(error: BaseException, depth: int = 1) -> RemoteError | None:
 
 def rebuild_error(remote: RemoteError) -> BaseException:
     """Return a stand-in for the exception. It is no instance of the original class, and its frames have no variables."""
-    error = _stand_in_class(remote.module, remote.name)(remote.message)
+    error: BaseException = _stand_in_class(remote.module, remote.name)(remote.message)
     error.__traceback__ = rebuild_traceback(remote.frames)
     if remote.cause is not None:
         setattr(error, "__cause__" if remote.explicit_cause else "__context__", rebuild_error(remote.cause))
@@ -89,9 +90,16 @@ def _full_name(kind: type) -> str:
     return f"{module}.{kind.__qualname__}"
 
 
+class _StandInType(type):
+    """Lets a log handler pickle a stand-in's class, whose name would lead `pickle` to the original class."""
+
+
 @lru_cache(256)
-def _stand_in_class(module: str, name: str) -> type[Exception]:
-    return type(name.rpartition(".")[2], (Exception,), {"__module__": module, "__qualname__": name})
+def _stand_in_class(module: str, name: str) -> _StandInType:
+    return _StandInType(name.rpartition(".")[2], (Exception,), {"__module__": module, "__qualname__": name})
+
+
+copyreg.pickle(_StandInType, lambda kind: (_stand_in_class, (kind.__module__, kind.__qualname__)))
 
 
 def _frame(module: str, file: str, function: str, line: int) -> FrameType:

@@ -161,7 +161,7 @@ def _import_app(spec: str) -> Rota:
 def _apps_in(module: ModuleType) -> str:
     from rota.app import Rota
 
-    names = [f"{module.__name__}:{name}" for name, value in vars(module).items() if isinstance(value, Rota)]
+    names = [f"{module.__name__}:{name}" for name, value in vars(module).items() if issubclass(type(value), Rota)]
     return f"Rota apps in that module: {', '.join(names)}" if names else f"{module.__name__} has no top-level Rota app"
 
 

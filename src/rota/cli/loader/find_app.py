@@ -110,7 +110,7 @@ def _call_factory(factory: Any, module: ModuleType, attribute: str, spec: str) -
 
 
 def _describe_apps(module: ModuleType) -> str:
-    names = [name for name, value in vars(module).items() if isinstance(value, Rota)]
+    names = [name for name, value in vars(module).items() if issubclass(type(value), Rota)]  # evaluates no lazy object
     if not names:
         import pkgutil
 

@@ -124,7 +124,7 @@ def _tasks_in(value: Any) -> Iterator[Task[..., Any, Any]]:
         items = [value]
     for item in items:
         task = item
-        while isinstance(task, Task):
+        while issubclass(type(task), Task):  # `isinstance` would evaluate a lazy object
             yield task
             task = task.function
 
