@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 
 from bench.contenders import Contender
+from bench.usage import cpu_seconds, server_pid
 from bench.workers import Broken, Run, Workers
 
 
@@ -22,12 +23,26 @@ def with_limit(contender: Contender) -> Contender:
 
 def steady_rate(run: Run, workers: Workers, jobs: int, seconds: float) -> float:
     """Return the jobs per second in the middle of a backlog: after its first tenth, for `seconds` or until its last tenth."""
+    return _middle(run, workers, jobs, seconds, pids=[])[0]
+
+
+def steady_cost(run: Run, workers: Workers, jobs: int, seconds: float) -> tuple[float, float]:
+    """Return what `steady_rate` does, and the workers' and the server's CPU seconds per job in that time."""
+    pids = [worker.pid for worker in workers]
+    if (server := server_pid(run.place)) is not None:
+        pids.append(server)
+    return _middle(run, workers, jobs, seconds, pids)
+
+
+def _middle(run: Run, workers: Workers, jobs: int, seconds: float, pids: list[int]) -> tuple[float, float]:
     run.wait_for_jobs(1, workers)
     start, before = _next_job(run, workers, jobs, jobs // 10, seconds / 2)
+    cpu_before = sum(map(cpu_seconds, pids))
     end, after = _next_job(run, workers, jobs, jobs * 9 // 10, seconds)
+    cpu = sum(map(cpu_seconds, pids)) - cpu_before
     if after == before:
         raise Broken(f"all {jobs} jobs ran before the measurement began: this machine needs a larger backlog")
-    return (after - before) / (end - start)
+    return (after - before) / (end - start), cpu / (after - before)
 
 
 def _next_job(run: Run, workers: Workers, jobs: int, count: int, seconds: float) -> tuple[float, int]:

@@ -7,6 +7,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 BULK = 100_000
+TITLES = {"postgres": "PostgreSQL", "sqlite": "SQLite", "redis": "Redis"}
+NOT_MEASURED = "\N{EN DASH}"
 
 Samples = Mapping[tuple[str, str, str], Sequence[float]]
 

@@ -7,8 +7,8 @@ from pathlib import Path
 
 from bench import report
 from bench.contenders import CONTENDERS, ROOT
-from bench.figures import SMALLER_IS_BETTER, Results
-from bench.report import NOT_MEASURED, TITLES, table
+from bench.figures import NOT_MEASURED, SMALLER_IS_BETTER, TITLES, Results
+from bench.report import table
 from bench.sections import HEADLINE, ORDINARY, SECTIONS, UNTUNED, Figure, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"

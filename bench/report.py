@@ -9,12 +9,10 @@ import subprocess
 from datetime import UTC, datetime
 
 from bench.environments import interpreter
-from bench.figures import Results
+from bench.figures import NOT_MEASURED, TITLES, Results
 from bench.sections import Figure, Section
 from bench.targets import Target, judge
 
-TITLES = {"postgres": "PostgreSQL", "sqlite": "SQLite", "redis": "Redis"}
-NOT_MEASURED = "\N{EN DASH}"
 TIMES = "\N{MULTIPLICATION SIGN}"
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from bench import estimates, features
+from bench import costs, estimates, features
 from bench.figures import Results
 
 
@@ -374,27 +374,29 @@ SECTIONS = (
         unit="Throughput",
     ),
     Section(
-        "Transactions",
-        "One worker's throughput with sync jobs that each insert a row into the store's database, over psycopg or `sqlite3`.\n"
-        "A job that commits by itself runs again after a crash. With `@app.transaction`, its success is in the same commit.",
-        "transactions",
-        rota_only=(
-            Figure("Jobs per second that commit by themselves", "transactions own", "{:,.0f}"),
-            Figure("With `@app.transaction`", "transactions declared", "{:,.0f}"),
-            Figure("Ratio", "transactions share", RATIO),
-        ),
-        unit="Throughput",
+        "Cost of each feature",
+        "One worker with eight slots drains a backlog of empty jobs that use one feature. No limit is ever reached.\n"
+        "Each figure comes from one run of at most 1.5 seconds in the middle of the backlog, so small differences are noise.\n"
+        "CPU time is per job, of the worker and the server. The inserts go into the store's database, over psycopg or\n"
+        "`sqlite3`. With `@app.transaction`, the job's success is in the same commit.",
+        "costs",
+        table=costs.cost_table,
     ),
     Section(
         "Durable steps",
         "Jobs whose steps add one to a number, on one worker. Both libraries commit each step to disk before the next starts.\n"
-        "One job has 1,000 steps, 16 concurrent jobs have 100 each, and 500 queued jobs have one each. A signal is timed from\n"
-        "the sender's call to the line after the wait, and a replay from the first to the last of 1,000 saved steps.",
+        "One job has 1,000 steps, and 16 concurrent jobs have 100 each. Queued jobs are 500 that are enqueued at once, timed\n"
+        "from the first start to the last stored outcome. An async job awaits async steps.\n"
+        "Rota has 16 slots. DBOS's queue has no concurrency limit, which is its default.\n"
+        "A signal is timed from the sender's call to the line after the wait, and a replay from the first to the last of\n"
+        "1,000 saved steps.",
         "steps",
         compared=(
             Figure("Steps per second, one job", "steps one job"),
             Figure("Steps per second, 16 jobs", "steps many jobs"),
-            Figure("Queued jobs per second", "steps queued"),
+            Figure("Queued jobs per second, one step", "steps queued"),
+            Figure("Queued jobs per second, five steps", "steps queued five"),
+            Figure("Queued jobs per second, five async steps", "steps queued five async"),
             Figure("Server CPU time per step", "steps cpu", MICROSECONDS),
             Figure("Signal", "steps signal", MILLISECONDS),
             Figure("Replay", "steps replay", "{:,.0f} ms"),

@@ -58,10 +58,11 @@ POSTGRES = (
     against_best("postgres", "Throughput of Django tasks vs. the best other backend", "django throughput", 5.0),
     against_best("postgres", "Enqueue rate, one at a time, vs. the best other library", "enqueue", 1.0),
     ratio("postgres", "Enqueue rate, bulk call, vs. pgqueuer", "bulk", 3.0, "bulk", "pgqueuer"),
-    *(
-        against_best("postgres", f"{label} vs. DBOS", f"steps {figure}", 1.0)
-        for label, figure in (("Steps in one job", "one job"), ("Steps in 16 jobs", "many jobs"), ("Queued jobs", "queued"))
-    ),
+    against_best("postgres", "Steps in one job vs. DBOS", "steps one job", 1.0),
+    against_best("postgres", "Steps in 16 jobs vs. DBOS", "steps many jobs", 2.0),
+    against_best("postgres", "Queued jobs of one step vs. DBOS", "steps queued", 2.0),
+    against_best("postgres", "Queued jobs of five steps vs. DBOS", "steps queued five", 2.0),
+    against_best("postgres", "Queued jobs of five async steps vs. DBOS", "steps queued five async", 2.0),
     *(
         against_best("postgres", f"{label} vs. DBOS", f"steps {figure}", at_most=1.0)
         for label, figure in (("Server CPU time per step", "cpu"), ("Signal latency", "signal"), ("Replay time", "replay"))

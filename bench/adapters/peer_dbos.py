@@ -22,6 +22,11 @@ def increment(n: int) -> int:
 
 
 @DBOS.step()
+async def aincrement(n: int) -> int:
+    return n + 1
+
+
+@DBOS.step()
 def pause() -> None:
     time.sleep(0.02)
 
@@ -41,6 +46,14 @@ def _count(steps: int) -> None:
 @DBOS.workflow()
 def count(steps: int) -> None:
     _count(steps)
+
+
+@DBOS.workflow()
+async def acount(steps: int) -> None:
+    durable.mark()
+    for n in range(steps):
+        await aincrement(n)
+    durable.mark()
 
 
 @DBOS.workflow()
@@ -76,10 +89,11 @@ def work() -> None:
     threading.Event().wait()
 
 
-def backlog(jobs: int, steps: int) -> None:
+def backlog(jobs: int, steps: int, is_async: int) -> None:
+    workflow = "acount" if is_async else "count"
     _client()
     with _engine().connect().execution_options(isolation_level="AUTOCOMMIT") as connection:
-        durable.backlog(lambda: _enqueue("count", jobs, steps), jobs, lambda: bool(connection.execute(UNFINISHED).all()))
+        durable.backlog(lambda: _enqueue(workflow, jobs, steps), jobs, lambda: bool(connection.execute(UNFINISHED).all()))
 
 
 def signals(jobs: int) -> None:

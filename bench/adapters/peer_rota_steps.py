@@ -18,6 +18,10 @@ def increment(n: int) -> int:
     return n + 1
 
 
+async def aincrement(n: int) -> int:
+    return n + 1
+
+
 def pause() -> None:
     time.sleep(0.02)
 
@@ -28,6 +32,15 @@ def count(steps: int) -> None:
     job = current_job()
     for n in range(steps):
         job.step(f"increment-{n}", increment, n)
+    durable.mark()
+
+
+@app.task
+async def acount(steps: int) -> None:
+    durable.mark()
+    job = current_job()
+    for n in range(steps):
+        await job.astep(f"increment-{n}", aincrement, n)
     durable.mark()
 
 
@@ -50,11 +63,12 @@ def setup() -> None:
     app.store.open()
 
 
-def backlog(jobs: int, steps: int) -> None:
+def backlog(jobs: int, steps: int, is_async: int) -> None:
+    task = acount if is_async else count
     app.store.open()
     with psycopg.connect(script.url(), autocommit=True) as connection:
         durable.backlog(
-            lambda: count.enqueue_many([(steps,)] * jobs),
+            lambda: task.enqueue_many([(steps,)] * jobs),
             jobs,
             lambda: bool(connection.execute("select from rota_jobs limit 1").fetchall()),
         )

@@ -22,13 +22,16 @@ def act(session: Session, contender: Contender) -> None:
         session.note(contender, "steps cpu", cpu / steps * 1e6)
         session.note(contender, "steps many jobs", CONCURRENT * (steps // 10) / _backlog(run, CONCURRENT, steps // 10)[0])
         session.note(contender, "steps queued", jobs / _backlog(run, jobs, 1)[0])
+        session.note(contender, "steps queued five", jobs / _backlog(run, jobs, 5)[0])
+        _backlog(run, CONCURRENT, 20, is_async=True)  # starts the event loop and its threads
+        session.note(contender, "steps queued five async", jobs / _backlog(run, jobs, 5, is_async=True)[0])
         session.note(contender, "steps signal", _milliseconds(run, "signals", CONCURRENT))
         session.note(contender, "steps replay", _milliseconds(run, "replay", steps))
 
 
-def _backlog(run: Run, jobs: int, steps: int) -> tuple[float, float]:
+def _backlog(run: Run, jobs: int, steps: int, is_async: bool = False) -> tuple[float, float]:
     """Run jobs with this many steps each. Return the seconds that they took, and the server's CPU seconds."""
-    server, client = server_pid(run.place), run.start("backlog", jobs, steps)
+    server, client = server_pid(run.place), run.start("backlog", jobs, steps, int(is_async))
     assert server is not None
     assert client.stdout is not None
     client.stdout.readline()  # it has connected

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from bench import estimates, pages, report
-from bench.figures import Results, Samples
+from bench import costs, estimates, pages, report
+from bench.figures import NOT_MEASURED, Results, Samples
 from bench.measures import DEFAULT, FOR_DEVELOPERS, NAMES
 from bench.measures.mixed import overtakers
 from bench.sections import SECTIONS
@@ -53,6 +53,21 @@ def test_a_section_shows_its_figures_ratios_and_failures(root: Path) -> None:
     assert "| a new figure | 42 |" in page
     assert "- Not measured: celery on redis, throughput: its worker exited\n\n" in page
     assert "## Latency" not in page
+
+
+def test_the_cost_of_a_feature_is_one_row_across_the_stores(root: Path) -> None:
+    figures = {("postgres", "plain"): (30_000, 40), ("redis", "plain"): (45_000, 25), ("postgres", "transaction"): (800, 1_500)}
+    samples = {
+        (store, costs.figure(feature, unit), "rota"): [value]
+        for (store, feature), pair in figures.items()
+        for unit, value in zip(("rate", "cpu"), pair, strict=True)
+    }
+    page = save(root, "costs", samples).replace(NOT_MEASURED, "-")
+    assert "| Feature | PostgreSQL: jobs per second | Redis: jobs per second | PostgreSQL: CPU time | Redis: CPU time |" in page
+    assert (
+        "| None | 30,000 | 45,000 | 40 µs | 25 µs |\n| The same insert in `@app.transaction` | 800 | - | 1,500 µs | - |\n\n"
+        in page
+    )
 
 
 def test_a_target_is_a_ratio_to_the_best_other_library() -> None:
