@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
@@ -19,6 +20,7 @@ from rota.stores.redis.channel import RedisChannel
 from rota.stores.redis.client import Client
 from rota.testing.contract.channel_helpers import SOON, drain_notifications, next_result, notified, open_channel
 from rota.testing.contract.helpers import LEASE, NOW, finish, join, new, put, queued, row, state
+from support.patience import PATIENCE
 from support.redis_servers import RedisServer
 from support.stores import ready_url
 from support.workers import eventually, working
@@ -364,3 +366,25 @@ def test_an_outcome_makes_no_offer_for_a_paused_queue(store: Store) -> None:
         channel.post_idle([Completion(job.id, job.claim, Succeeded())], ClaimRequest(worker, ("default",), 5, skip_paused=True))
         assert next_result(channel).counted == {job.id}
         assert state(store, queued(store)) is State.QUEUED
+
+
+def test_a_delivered_job_does_not_wait_for_the_reply_to_an_outcome(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    is_late, has_started = threading.Event(), threading.Event()
+    post_idle, answered = RedisChannel.post_idle, RedisChannel.answered
+
+    def post_with_late_reply(channel: RedisChannel, *args: Any) -> None:
+        post_idle(channel, *args)
+        if channel._offered is not None:
+            is_late.set()
+
+    def answer(channel: RedisChannel) -> Any:
+        return None if is_late.is_set() and not has_started.is_set() else answered(channel)
+
+    monkeypatch.setattr(RedisChannel, "post_idle", post_with_late_reply)
+    monkeypatch.setattr(RedisChannel, "answered", answer)
+    with Rota(url) as app:
+        first, second = app.task(lambda: None, name="first"), app.task(lambda: has_started.set(), name="second")
+        with working(app):
+            eventually(lambda: first.enqueue().wait(PATIENCE) and is_late.wait(AWHILE))
+            second.enqueue()
+            assert has_started.wait(PATIENCE)
