@@ -1,7 +1,6 @@
 """What a replay costs for the waits that earlier runs have left behind, and that it gets the same outcomes."""
 
 import asyncio
-import threading
 from collections import Counter
 from contextlib import suppress
 from typing import Literal
@@ -11,7 +10,7 @@ import pytest
 
 from rota import JobFailed, WaitTimeout, current_job
 from rota._utils.loops import running_loop
-from rota._utils.threads import run_to_end
+from rota._utils.threads import SpareThreads, run_to_end
 from rota.codec import Signature
 from rota.execution.attempt import Attempt
 from rota.execution.steps import past_waits
@@ -81,7 +80,7 @@ def test_a_replay_makes_as_many_requests_for_many_waits_as_for_few(app, spy):
     assert (counts[1], job.refresh().result()) == (counts[0], [0, 0, 2, -2, 4, -4, 6, -6])
 
 
-def test_an_async_replay_starts_no_thread_and_analyzes_no_type_for_each_wait(memory, spy):
+def test_an_async_replay_uses_no_thread_and_analyzes_no_type_for_each_wait(memory, spy):
     @memory.task
     async def chat(turns: int) -> None:
         job = current_job()
@@ -90,7 +89,7 @@ def test_an_async_replay_starts_no_thread_and_analyzes_no_type_for_each_wait(mem
             await job.asleep(f"nap {turn}", 0)
         await job.areceive("end")
 
-    threads = spy(threading.Thread, "start")
+    threads = spy(SpareThreads, "start")
     types = spy(Signature, "check_result")
     counts = []
     for turns in (1, 4):

@@ -16,8 +16,10 @@ from rota.stores.base.steps import JournalStore, has_links
 class CheckedAttempt(Protocol):
     """The parts of `Attempt` through which the last check travels with the outcome."""
 
-    monitor: object
     last_step: str | None
+
+    @property
+    def monitor(self) -> object: ...
 
 
 class ReadSet:
