@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Iterator
+import threading
+from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from urllib.parse import parse_qs, urlsplit
 
@@ -12,6 +13,8 @@ import psycopg
 import pytest
 
 from rota import Rota, StoreUnavailable
+from rota.app import batcher
+from rota.stores.postgres import store as postgres
 from support.app_helpers import joined
 from support.effects import conninfo_of
 from support.pgbouncer import running_pgbouncer
@@ -53,6 +56,63 @@ def test_coroutines_that_wait_for_keys_delay_no_other(app: Rota, url: str) -> No
     asyncio.run(main())
 
 
+@pytest.mark.parametrize("kind", ["sequence", "many", "key", "post", "post to key", "signal"])
+def test_coroutines_that_wait_for_one_lock_keep_their_order_and_delay_no_other(
+    app: Rota, url: str, kind: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setitem(batcher._THREADS, "waiting", 1)
+
+    @app.task(name="t")
+    def task(n: int = 0) -> None: ...
+
+    jobs = {name: task.enqueue() for name in ("locked", "free")}
+
+    def write(name: str, n: int) -> Awaitable[object]:
+        calls: dict[str, Callable[[], Awaitable[object]]] = {
+            "sequence": lambda: task.using(sequence=name).aenqueue(n),
+            "many": lambda: task.using(sequence=name).aenqueue_many([(n,)]),
+            "key": lambda: task.using(key=name).aenqueue_many([(n,)]),
+            "post": lambda: jobs[name].apost("m", n, id="once"),
+            "post to key": lambda: task.using(key=name).apost("m", n),
+            "signal": lambda: jobs[name].asignal("s", n),
+        }
+        return calls[kind]()
+
+    async def main() -> None:
+        async with await psycopg.AsyncConnection.connect(conninfo_of(url)) as own:
+            with app.within(own):
+                await write("locked", 0)
+            waiters = [asyncio.ensure_future(write("locked", n)) for n in range(1, 6)]
+            await asyncio.wait_for(write("free", 9), 20)
+            waiters.pop(0).cancel()
+            waiters.pop(1).cancel()
+            assert not any(waiter.done() for waiter in waiters)
+        ended: list[object] = []
+        for waiter in waiters:
+            waiter.add_done_callback(ended.append)
+        await asyncio.wait_for(asyncio.gather(*waiters), 20)
+        assert ended == waiters
+
+    asyncio.run(main())
+
+
+def test_a_first_try_gives_its_connection_up_sooner_while_another_call_waits(
+    app: Rota, url: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(postgres, "_BRIEFER_SECONDS", 3600)
+    task = app.named("t")
+    with ThreadPoolExecutor(2) as pool, psycopg.connect(conninfo_of(url)) as own:
+        task.using(connection=own, sequence="s").enqueue()
+        first = pool.submit(task.using(sequence="s").enqueue)
+        eventually(app.store._waiting.locked)
+        polled = threading.Event()
+        monkeypatch.setattr(postgres, "_BRIEF", "1h")
+        monkeypatch.setattr(postgres, "retry_delay", lambda _: polled.set() or 0.02)
+        second = pool.submit(task.using(sequence="s").enqueue)
+        assert polled.wait(20)
+    assert first.result().id != second.result().id
+
+
 @pytest.mark.slow
 def test_threads_that_wait_leave_connections_for_others(app: Rota, url: str) -> None:
     task = app.named("t")
@@ -68,11 +128,12 @@ def test_threads_that_wait_leave_connections_for_others(app: Rota, url: str) -> 
         assert not any(waiter.result(60).existed for waiter in waiters)
 
 
-def test_the_lock_timeout_of_the_database_ends_the_wait(app: Rota, url: str) -> None:
+@pytest.mark.parametrize("option", ["key", "sequence"])
+def test_the_lock_timeout_of_the_database_ends_the_wait(app: Rota, url: str, option: str) -> None:
     with psycopg.connect(conninfo_of(url)) as own, Rota(f"{url}&options=-c%20lock_timeout%3D300ms") as impatient:
-        app.named("t").using(connection=own, key="k").enqueue()
+        app.named("t").using(connection=own, **{option: "k"}).enqueue()
         with pytest.raises(StoreUnavailable, match="timed out waiting for a lock"):
-            asyncio.run(impatient.named("t").using(key="k").aenqueue())
+            asyncio.run(impatient.named("t").using(**{option: "k"}).aenqueue())
 
 
 def test_explain_and_check_name_the_transaction_that_locks_a_job(app: Rota, url: str) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from contextvars import ContextVar
 from typing import Protocol
 
 from msgspec import Struct
@@ -45,6 +46,19 @@ class Locked(StoreUnavailable):
         super().__init__(message)
         self.timeout = timeout
         """The seconds for which the database's settings allow waiting for a lock, or `None` for no limit."""
+
+
+class Try(Struct, frozen=True):
+    """One try of a call whose caller repeats it after `Locked`."""
+
+    began: float
+    """The monotonic time at which the caller began to wait."""
+    again: bool
+    """Whether the lock is known to be held. Only such a try may wait for long, and only one at a time in a store."""
+
+
+current_try: ContextVar[Try | None] = ContextVar("rota_try", default=None)
+"""While this is set, an operation raises `Locked` instead of polling for a lock, so that it keeps no thread."""
 
 
 class LockedJob(Struct, frozen=True):

@@ -100,7 +100,7 @@ class PostgresDatabase:
         """The pool for `listen_url`, if one is given. It opens the connection of the worker channel."""
         self._auto_migrate = auto_migrate
         self._opened = Once()
-        self._lock_timeout: str | None = None
+        self._lock_timeout: Callable[[], str] | None = None
         self._identity: Row | None = None
         self.schema_name = queries.schema
         self._wake_channel: str | None = None
@@ -128,8 +128,11 @@ class PostgresDatabase:
         clone._opened = self._opened.clone()  # the schema has been checked already
         return clone
 
-    def with_lock_timeout(self, timeout: str) -> PostgresDatabase:
-        """Return a view with the same connections, whose writes wait at most `timeout` for a lock."""
+    def with_lock_timeout(self, timeout: Callable[[], str]) -> PostgresDatabase:
+        """Return a view with the same connections, whose writes wait at most `timeout()` for a lock.
+
+        `timeout` is called once a write has its connection, for which it may have waited.
+        """
         view = shallow_copy(self)
         view._lock_timeout = timeout
         return view
@@ -409,7 +412,7 @@ class PostgresDatabase:
         for tries_left in reversed(range(tries)):
             try:
                 with self._pool.session(self._queries, plan_mode) as session:
-                    session.lock_timeout = self._lock_timeout
+                    session.lock_timeout = None if self._lock_timeout is None else self._lock_timeout()
                     return func(session)
             except StoreUnavailable as error:
                 if not tries_left:
