@@ -122,6 +122,8 @@ class Promises:
         """Each cancelled job's claim number at that time."""
         self.ticks: dict[str, float] = {}
         """The time of each scheduled run that has started, by job id."""
+        self.sent_jobs: set[str] = set()
+        """The ids of the jobs whose insert by a task has reached the store, or whose enqueue has ended."""
         self.forgot = False
         """Whether the store has lost writes. Jobs may then run again, and beside a run whose claim was undone."""
         self.bounds: dict[Link, Bounds] = {}
@@ -170,6 +172,10 @@ class Promises:
         self.calls[name] += 1
         if name == "finish":
             self.require(not stale & result.counted, "fence: an outcome counted without its claim")
+        elif name == "insert":
+            ids = {job.id for job in args[0]}
+            self.require(not ids & self.sent_jobs, "enqueue: a job was sent again, or after its call had ended")
+            self.sent_jobs |= ids
         elif name == "join":
             self._renewed[args[0].id] = now
         elif name == "leave":

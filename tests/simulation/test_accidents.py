@@ -112,3 +112,16 @@ def test_a_shared_write_loses_repeats_and_stalls_no_step(seed: int) -> None:
         assert world.counts["shared writes"]
 
     World(workload="workflows", seed=seed).check(scenario)
+
+
+def test_a_shared_insert_loses_and_repeats_no_job(seed: int) -> None:
+    def scenario(world: World) -> None:
+        world.set_weather(Weather(late=0.02, stall=0.005))
+        link = world.start_worker(concurrency=8, queues=["default"])
+        link.inject(lambda call, _: None if call == "insert" and world.random.random() < 0.2 else 0.0)
+        for _ in range(4):
+            ids = [world.enqueue("parent", seconds=0.002) for _ in range(16)]
+            world.wait_until(lambda ids=ids: all(world.promises.row(id).state.final for id in ids), every=0.1)
+        assert world.counts["shared inserts"]
+
+    World(workload="plain", seed=seed, kinds=("parent",)).check(scenario)

@@ -265,7 +265,7 @@ class World(logging.Handler):
             now = machine_now()
             if self.random.random() < 0.3:
                 self.app.store.prune({}, 10, now)
-            [result] = method(*args, now)
+            [result] = method(args[0], now)
             self.promises.inserted(args[0][0].id, replace(spec, number=len(self.promises.specs)), result, now)
             return result
 
@@ -381,6 +381,7 @@ class World(logging.Handler):
                 "session": self._serve,
                 "choosing": self._choose,
                 "saga": self._ship_or_refund,
+                "parent": self._enqueue_child,
             }.get(job.task, self._work_once)
             return work(link, run, seconds, fails)
 
@@ -408,6 +409,15 @@ class World(logging.Handler):
             raise OSError("the job failed")
         run.returned = True
         return run.serial
+
+    def _enqueue_child(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
+        """Enqueue a job that no worker serves. Its insert is sent once at most, and only before the call ends."""
+        child = self.app.tasks["parent"].using(queue="children")._new_job((run.serial, 0, False, 1), {})
+        with suppress(StoreUnavailable):
+            link.insert([child])
+            self.promises.require(self.app.store.get([child.id]), "enqueue: a call returned without its job")
+        self.promises.sent_jobs.add(child.id)
+        return self._work_once(link, run, seconds, fails)
 
     def _work_in_steps(self, link: Link, run: Run, seconds: float, fails: bool) -> int:
         """Reserve a seat, of which each call gets another, pay for it, and ship it in a later run."""

@@ -1,4 +1,4 @@
-"""The steps that a worker's threads save at the same time share one write, and each gets its own result."""
+"""The steps and jobs that a worker's threads write at the same time share one write, and each gets its own result."""
 
 import sys
 from concurrent.futures import ThreadPoolExecutor
@@ -7,13 +7,15 @@ from types import SimpleNamespace
 
 import psycopg
 import pytest
+from msgspec.structs import replace
 
 from rota._utils.own_threads import mark_own_thread
 from rota.errors import StoreError, StoreUnavailable
-from rota.model import Link, State
+from rota.model import Inserted, Link, State
 from rota.model.workflows import Appended
+from rota.stores.shared.headroom import using_headroom
 from rota.stores.shared.write_groups import WriteGroups, _Group
-from rota.testing.contract.helpers import join, running
+from rota.testing.contract.helpers import everything, ids, join, new, running
 from support.effects import conninfo_of
 from support.patience import PATIENCE
 from support.workers import eventually
@@ -80,6 +82,38 @@ def test_a_locked_job_does_not_hold_up_its_group(store, store_url):
             pass
         assert (futures[1].result(PATIENCE), futures[0].done()) == (Appended.SAVED, False)
     assert futures[0].result() is Appended.SAVED
+
+
+@pytest.mark.all_stores(quick=True)
+@pytest.mark.parametrize("options", [{}, {"fair": "a", "expires": 10**9}], ids=["plain", "options"])
+def test_the_jobs_of_a_group_keep_their_own_fields(store, options):
+    jobs = [new(), new(task="other", queue="mail", priority=3, **options), new(delay=10**9, context='{"a":1}')]
+    with in_one_group(store._insert_groups, store.insert, [([job],) for job in jobs]) as futures:
+        group = store._insert_groups._latest
+    assert [each.result() for each in futures] == [[Inserted(job.id)] for job in jobs]
+    assert len(group.written) == 3
+    stored = {row.id: (row.task, row.queue, row.priority, row.context, row.fair) for row in everything(store)}
+    assert stored == {job.id: (job.task, job.queue, job.priority, job.context, job.fair) for job in jobs}
+
+
+@pytest.mark.all_stores(quick=True)
+def test_a_refused_job_fails_no_other_of_its_group(store):
+    store.insert([stored := new()])
+    jobs = [new(), replace(stored, args='{"other":1}'), new()]
+    with in_one_group(store._insert_groups, store.insert, [([job],) for job in jobs]) as futures:
+        pass
+    assert [isinstance(each.exception(), StoreError) for each in futures] == [False, True, False]
+    assert sorted(ids(everything(store))) == sorted(job.id for job in jobs)
+
+
+@pytest.mark.all_stores(quick=True)
+def test_a_job_with_a_key_a_sequence_or_headroom_joins_no_group(store):
+    with in_one_group(store._insert_groups, store.insert, [([new()],)]) as [waiting]:
+        in_own_thread(store.insert, [new(key="k")])
+        in_own_thread(store.insert, [new(sequence="s")])
+        if store.url.startswith("redis"):
+            in_own_thread(using_headroom()(store.insert), [new()])
+    assert waiting.result()
 
 
 def test_a_step_inside_a_sqlite_write_joins_no_group(store):
