@@ -6,8 +6,8 @@ import inspect
 import sys
 from collections.abc import Callable, Sequence
 from contextlib import suppress
-from functools import partial
-from types import FunctionType, MethodType
+from functools import lru_cache, partial
+from types import CodeType, FunctionType, MethodType
 from typing import Any
 
 _MAX_WRAPPERS = 20
@@ -45,9 +45,15 @@ def plain_function(function: object) -> FunctionType | None:
 
 
 def return_annotation(function: FunctionType) -> object:
-    """Return the annotation as it is written, or `Signature.empty`."""
+    """Return the annotation, or `Signature.empty`. A string is evaluated, which may raise anything."""
     annotations = read_annotations(function) if sys.version_info >= (3, 14) else function.__annotations__
-    return annotations.get("return", inspect.Signature.empty)
+    annotation = annotations.get("return", inspect.Signature.empty)
+    return eval(_compiled(annotation), function.__globals__) if type(annotation) is str else annotation  # noqa: S307
+
+
+@lru_cache(maxsize=1_000)
+def _compiled(annotation: str) -> CodeType:
+    return compile(annotation, "<annotation>", "eval")
 
 
 def positional_names(function: Callable[..., Any], *, follow_wrapped: bool) -> Sequence[str]:

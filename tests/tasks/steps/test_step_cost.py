@@ -4,11 +4,13 @@ import asyncio
 import gc
 import threading
 import weakref
+from dataclasses import make_dataclass
 from functools import wraps
 
 import pytest
 
 from rota import current_job
+from rota.codec.registry import REGISTERED, Registration
 from rota.execution.steps.runner import Steps
 from support.patience import PATIENCE
 
@@ -76,6 +78,27 @@ def test_closures_of_one_definition_keep_their_own_return_types(app):
     job = order.enqueue()
     app.drain()
     assert job.refresh().result() == ["list", "tuple"]
+
+
+def test_a_step_follows_a_class_that_is_defined_or_registered_again(app, monkeypatch):
+    def load() -> "Order":  # noqa: F821
+        return Order(1)  # noqa: F821
+
+    @app.task(name="order", keep_result=True)
+    def order():
+        return current_job().step("load", load).id
+
+    def result():
+        job = order.enqueue()
+        app.drain()
+        return job.refresh().result()
+
+    for _ in range(2):
+        monkeypatch.setitem(globals(), "Order", kind := make_dataclass("Order", [("id", int)]))
+        assert result() == 1
+    monkeypatch.setitem(REGISTERED, kind, Registration(lambda _: encoded.append(1) or 1, kind))
+    encoded = []
+    assert (result(), bool(encoded)) == (1, True)
 
 
 def test_the_async_steps_of_a_job_share_a_thread(app, monkeypatch):

@@ -6,6 +6,7 @@ import time
 import uuid
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
+from contextvars import Context
 from datetime import UTC, datetime, timedelta
 
 import pytest
@@ -111,6 +112,27 @@ def test_a_caught_gather_failure_is_replayed_although_the_child_was_retried(memo
     job = order.enqueue()
     memory.drain()
     memory.jobs(task="ship")[0].retry()
+    assert run_to_end(memory, job).result() == "refunded"
+
+
+def test_a_step_in_a_new_task_without_the_jobs_context_makes_an_error_caught(memory, shop):
+    ship = memory.task(name="ship", max_attempts=1)(lambda: shop.ship())
+    refunds = []
+
+    @memory.task(max_attempts=1, keep_result=True)
+    async def order() -> str:
+        job = current_job()
+        with suppress(JobFailed):
+            await job.agather("ship", ship, [()])
+            return "shipped"
+        await asyncio.create_task(job.astep("refund", lambda: None), context=Context())
+        refunds.append(job.id)
+        assert len(refunds) == 2
+        return "refunded"
+
+    job = order.enqueue()
+    memory.drain()
+    job.retry()
     assert run_to_end(memory, job).result() == "refunded"
 
 

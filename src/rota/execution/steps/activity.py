@@ -19,7 +19,7 @@ from functools import cached_property
 from itertools import chain
 from types import FrameType
 from typing import Any, Protocol, cast
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary
 
 from rota._introspection import blocking
 from rota._utils.threads import current_thread_or_task, is_thread
@@ -87,9 +87,12 @@ class Activity:
         self._callers.pop(branch, None)
         self._callers[branch] = None
 
-    def existing_tasks(self, loop: object) -> Container[object]:
-        """Return the asyncio tasks that exist now."""
-        return _EarlierTasks(self._copies.number) if self._is_only_task() else WeakSet(_all_tasks(loop))
+    def earlier_tasks(self) -> Container[object] | None:
+        """Return the asyncio tasks that exist now, without reading the loop's tasks. `None` if the job has other tasks.
+
+        The result also contains a later task that lacks the job's context.
+        """
+        return _EarlierTasks(self._copies.number) if self._is_only_task() else None
 
     def _is_only_task(self) -> bool:
         """Return whether the caller is an async task function, outside steps, and no other asyncio task has its context."""
