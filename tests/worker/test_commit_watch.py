@@ -37,6 +37,18 @@ def test_a_transaction_that_was_open_for_long_is_noticed_within_a_second(rig, ur
     assert finds_job_after(rig, 1)
 
 
+def test_a_commit_is_noticed_whose_snapshot_showed_no_idle_worker(rig, url):
+    with psycopg.connect(url) as connection:
+        connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
+        connection.execute("select 1")
+        rig.fall_asleep()
+        assert not any(finds_job_after(rig, seconds) for seconds in (1, 1, 1, 600))
+        rig.task.using(connection=connection).enqueue()
+        connection.commit()
+        connection.execute("select 1")
+        assert finds_job_after(rig, 1)
+
+
 def test_an_early_poll_finds_a_delayed_job_whose_snapshot_showed_no_idle_worker(rig, url):
     with psycopg.connect(url) as connection:
         connection.isolation_level = psycopg.IsolationLevel.REPEATABLE_READ
