@@ -27,8 +27,9 @@ pytestmark = pytest.mark.slow
 
 ROOT = Path(__file__).parents[2]
 DOCS = ROOT / "docs"
-PAGES = [*sorted(ROOT.glob("*.md")), *sorted(DOCS.rglob("*.md"))]
-GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name != "CHANGELOG.md" and not is_generated(path))
+PAGES = [*sorted(ROOT.glob("*.md")), ROOT / "tests/README.md", *sorted(DOCS.rglob("*.md"))]
+RELEASE_NOTES = ("CHANGELOG.md", "older-releases.md")
+GUIDES = "\n".join(path.read_text("utf-8") for path in PAGES if path.name not in RELEASE_NOTES and not is_generated(path))
 
 
 def options(*functions: Callable[..., object]) -> list[str]:

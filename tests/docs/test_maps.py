@@ -32,6 +32,6 @@ def test_each_path_in_the_text_is_part_of_a_real_path() -> None:
     files = [file for folder in ("src", "tests", "docs") for file in (ROOT / folder).rglob("*.py")]
     files += ROOT.glob("*.py")
     paths = "\n".join(f"/{file.relative_to(ROOT).as_posix()}" for file in files)
-    text = "\n".join(page.read_text("utf-8") for page in (CONTRIBUTING, ROOT / "ARCHITECTURE.md"))
+    text = "\n".join(page.read_text("utf-8") for page in (CONTRIBUTING, ROOT / "ARCHITECTURE.md", ROOT / "tests/README.md"))
     named = set(re.findall(f"`({PATH})`", text)) - {"dist/"}
     assert {name for name in named if f"/{name}" not in paths} == set()

@@ -1,4 +1,4 @@
-"""A pytest plugin that sorts tests into three tiers, by their markers and subjects. See CONTRIBUTING.md."""
+"""A pytest plugin that sorts tests into three tiers, by their markers and subjects. See tests/README.md."""
 
 from __future__ import annotations
 
