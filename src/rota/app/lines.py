@@ -47,15 +47,19 @@ class Lines:
                     return await attempt(Try(began, again=False))
                 except Locked:
                     line.is_blocked = True
+            # A call that waits for its turn starts over, because the long transaction has probably ended by then. If it polled
+            # slowly, every short transaction of another writer would stall the whole line.
+            again = turn.is_set()
             await turn.wait()
+            turn_began = monotonic()
             while True:
                 try:
-                    return await attempt(Try(began, again=True))
+                    return await attempt(Try(began, again))
                 except Locked as locked:
-                    waited = monotonic() - began
-                    if locked.timeout is not None and waited >= locked.timeout:
+                    if locked.timeout is not None and monotonic() - began >= locked.timeout:
                         raise
-                await asyncio.sleep(retry_delay(waited))
+                await asyncio.sleep(retry_delay(monotonic() - turn_began))
+                again = True
         finally:
             del line.turns[turn]
             if not line.turns:

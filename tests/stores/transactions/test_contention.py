@@ -6,6 +6,7 @@ import asyncio
 import threading
 from collections.abc import Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
+from functools import partial
 from urllib.parse import parse_qs, urlsplit
 
 import asyncpg
@@ -13,7 +14,8 @@ import psycopg
 import pytest
 
 from rota import Rota, StoreUnavailable
-from rota.app import batcher
+from rota.app import batcher, lines
+from rota.stores.base.row_locks import Locked, Try
 from rota.stores.postgres import store as postgres
 from support.app_helpers import joined
 from support.effects import conninfo_of
@@ -94,6 +96,43 @@ def test_coroutines_that_wait_for_one_lock_keep_their_order_and_delay_no_other(
         assert ended == waiters
 
     asyncio.run(main())
+
+
+def test_a_coroutine_that_waits_for_a_key_delays_no_other_of_its_sequence(app: Rota, url: str) -> None:
+    task = app.named("t")
+
+    async def main() -> None:
+        with psycopg.connect(conninfo_of(url)) as own:
+            task.using(connection=own, key="locked").enqueue()
+            waiter = asyncio.ensure_future(task.using(key="locked", sequence="s").aenqueue())
+            await asyncio.to_thread(eventually, app.store._waiting.locked)
+            await asyncio.wait_for(task.using(key="free", sequence="s").aenqueue(), 20)
+        assert (await waiter).existed
+
+    asyncio.run(main())
+
+
+def test_the_next_call_of_a_line_starts_over_instead_of_polling_slowly(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = 0.0
+    tries: dict[str, list[bool]] = {"first": [], "next": []}
+    waits: list[float] = []
+    monkeypatch.setattr(lines, "monotonic", lambda: now)
+    monkeypatch.setattr(lines, "retry_delay", lambda waited: waits.append(waited) or 0)
+
+    async def attempt(name: str, this_try: Try) -> None:
+        nonlocal now
+        tries[name].append(this_try.again)
+        if len(tries[name]) < 3:
+            raise Locked("locked")
+        now += 60
+
+    async def main() -> None:
+        waiting = lines.Lines()
+        await asyncio.gather(*(waiting.run("s", partial(attempt, name)) for name in tries))
+
+    asyncio.run(main())
+    assert tries == {"first": [False, True, True], "next": [False, True, True]}
+    assert set(waits) == {0}
 
 
 def test_a_first_try_gives_its_connection_up_sooner_while_another_call_waits(
