@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import os
 import threading
-from collections.abc import Callable, Collection, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from copy import copy
+from functools import partial
 from typing import Generic, TypeVar
 
+from rota._utils.clock import Micros
 from rota._utils.own_threads import is_own_thread
 from rota.errors import StoreUnavailable
+from rota.model import Inserted, NewJob
+from rota.stores.shared.chunks import BASIC_FIELDS, has_only
 
 T = TypeVar("T")
 
@@ -18,12 +22,15 @@ Write = Callable[[Mapping[str, T]], Collection[str]]
 
 It raises `StoreUnavailable` if the entries may have been written. Any other `Exception` means that the store refused them.
 """
+Insert = Callable[[Iterable[NewJob], Micros | None], list[Inserted]]
 
 SERVER_PATIENCE = 0.001
 """Seconds after which a group stops waiting for the previous write to a server, which may be far away or wait for a lock."""
 _MAX_ENTRIES = 100
 _MAX_ENTRY_BYTES = 32_000
 """A larger entry is written alone."""
+_is_independent = has_only(*BASIC_FIELDS, "context", "expires", "expires_at", "fair")
+"""Whether a job's insert involves no other job. A key, a sequence or a parent could make its group wait for a lock."""
 
 
 def _new_lock() -> threading.Lock:
@@ -139,3 +146,17 @@ class WriteGroups(Generic[T]):
             raise
         if group.doubt is not None:
             raise copy(group.doubt) from group.doubt.__cause__  # each thread adds its own traceback
+
+
+def insert_in_group(groups: WriteGroups[NewJob], insert: Insert, jobs: Iterable[NewJob], now: Micros | None) -> list[Inserted]:
+    """Call `insert`. A single independent job shares that call with the jobs of Rota's other threads."""
+    if is_own_thread() and now is None and isinstance(jobs, list) and len(jobs) == 1 and _is_independent(job := jobs[0]):
+        size = len(job.args) + len(job.context or "")
+        if groups.write(job.id, job, size, partial(_insert_all, insert)):
+            return [Inserted(job.id)]
+    return insert(jobs, now)
+
+
+def _insert_all(insert: Insert, jobs: Mapping[str, NewJob]) -> Collection[str]:
+    insert(list(jobs.values()), None)
+    return jobs
