@@ -1,6 +1,7 @@
 """Measure Rota and other task queues, and print the tables.
 
-Each published section that is measured in full replaces its predecessor in bench/RESULTS.md, the README or the capacity page.
+Each published section that is measured in full replaces its predecessor in bench/RESULTS.md or the capacity page.
+The README's table is then written from bench/RESULTS.md.
 The samples of every run are saved in .bench/. The exit status is 1 if something could not be measured.
 """
 
@@ -89,7 +90,7 @@ def run_section(section: Section, stores: Stores, options: argparse.Namespace) -
     if chosen != everyone or not set(section.names) <= set(options.only):
         say(f"{section.title}: not saved; that takes --only {section.measures} without --store and --who")
     elif any(name == "rota" for _, _, name in results.samples):
-        pages.save(section, text, results, facts)
+        pages.save(section, text, facts)
     return session.troubles
 
 

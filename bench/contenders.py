@@ -8,9 +8,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
 ADAPTERS = ROOT / "bench" / "adapters"
-RELEASE = next((ROOT / "tests" / "released" / "sources").glob("*.tar.xz"))
-"""The source of Rota's last release."""
-LAST_RELEASE = f"rota {RELEASE.name.removesuffix('.tar.xz')}"
 
 
 @dataclass(frozen=True)
@@ -94,11 +91,6 @@ def rota_async(store: str) -> Contender:
     )
 
 
-def last_release(store: str) -> Contender:
-    """Return the contender whose measure puts the source in `RELEASE` ahead of this checkout's."""
-    return replace(rota(store), name=LAST_RELEASE, measures=("sequences",))
-
-
 def flexiq(store: str) -> Contender:
     settings = "8 threads, scheduler_batch_size=100, a poll every millisecond; keeps every job"
     if store == "sqlite":
@@ -179,7 +171,6 @@ def celery_worker(pool: str, concurrency: int, prefetch: int = 100) -> tuple[str
 CONTENDERS = (
     rota("postgres"),
     rota_async("postgres"),
-    last_release("postgres"),
     Contender(
         name="pgqueuer",
         store="postgres",
@@ -261,7 +252,6 @@ CONTENDERS = (
     *DJANGO_BACKENDS,
     rota("sqlite"),
     rota_async("sqlite"),
-    last_release("sqlite"),
     Contender(
         name="huey",
         store="sqlite",
@@ -292,7 +282,6 @@ CONTENDERS = (
     flexiq("sqlite"),
     rota("redis"),
     rota_async("redis"),
-    last_release("redis"),
     Contender(
         name="celery",
         store="redis",

@@ -1,4 +1,4 @@
-"""Saves a measured section in the benchmarks page, the README or the capacity page, and keeps all other sections."""
+"""Saves a measured section in the benchmarks page or the capacity page, and writes the README's table from the former."""
 
 from __future__ import annotations
 
@@ -7,13 +7,15 @@ from pathlib import Path
 
 from bench import report
 from bench.contenders import CONTENDERS, ROOT
-from bench.figures import NOT_MEASURED, SMALLER_IS_BETTER, TITLES, Results
+from bench.figures import NOT_MEASURED, SMALLER_IS_BETTER, TITLES
+from bench.measures import PUBLISHED
 from bench.report import table
-from bench.sections import HEADLINE, ORDINARY, SECTIONS, UNTUNED, Figure, Section
+from bench.sections import HEADLINE, SECTIONS, UNTUNED, Figure, Section
 
 START, END = "<!-- bench:start -->", "<!-- bench:end -->"
 SAME_WORK = "Each library is tuned and runs the same ordinary job: a Pydantic argument and a log line."
 EVERYTHING_ON = "Untuned, adding a timeout, resource, kept result and INFO lines, Rota runs"
+PROVENANCE = re.compile(r"(?m)^Last measured .* on (?P<machine>.*?), with (?P<versions>.*)\.$")
 
 INTRODUCTION = """\
 # Benchmarks
@@ -40,24 +42,45 @@ SERVERS = [
 ]
 
 
-def save(section: Section, text: str, results: Results, facts: dict[str, str], root: Path = ROOT) -> None:
-    """Replace a section with `text`, and the README's columns that come from it. Another machine's sections are dropped."""
+def save(section: Section, text: str, facts: dict[str, str], root: Path = ROOT) -> None:
+    """Replace a section with `text`, and update the README. Another machine's sections are dropped."""
     if section.page:
         _replace_block(root / section.page, text)
         return
     page = root / "bench" / "RESULTS.md"
     previous = page.read_text("utf-8")
-    same_machine = re.search(rf"(?m)^Last measured .* on {re.escape(facts['machine'])}, with (.*)\.$", previous)
-    kept = {part.splitlines()[0]: part.strip() for part in re.split(r"(?m)^(?=## )", previous) if part and same_machine}
+    last = PROVENANCE.search(previous)
+    kept: dict[str, str] = {}
+    versions = facts["versions"].split(", ")
+    if last and last["machine"] == facts["machine"]:
+        kept = _sections(previous)
+        versions = last["versions"].split(", ") + versions
     kept[f"## {section.title}"] = text
     parts = [kept[heading] for each in SECTIONS if (heading := f"## {each.title}") in kept]
-    versions = [*(same_machine[1].split(", ") if same_machine else ()), *facts["versions"].split(", ")]
     provenance = report.provenance(facts | {"versions": ", ".join({each.split()[0]: each for each in versions}.values())})
     page.write_text("\n\n".join([INTRODUCTION, provenance, *parts, _settings()]) + "\n", "utf-8")
-    if set(HEADLINE.values()) & set(section.compared):
-        readme = root / "README.md"
-        _, headline, _ = _split(readme)
-        _replace_block(readme, _headline(headline, section, results, facts))
+    _replace_block(root / "README.md", headline(page.read_text("utf-8")))
+
+
+def headline(page: str) -> str:
+    """Return the README's block, all of whose figures are read from the benchmarks page."""
+    rows: list[list[str]] = []
+    behind: list[str] = []
+    for heading, figure in HEADLINE.items():
+        label = heading
+        lost_on = []
+        for store, cells in _compared(page, figure).items():
+            rota = cells.get("**Rota**", NOT_MEASURED)
+            other = _best_other(figure, cells)
+            other_cell = NOT_MEASURED if other is None else f"{cells[other]} ({other.replace('dbos', 'DBOS')})"
+            rows.append([label, store, rota, cells.get("celery", NOT_MEASURED), other_cell])
+            label = ""
+            if other is not None and rota != NOT_MEASURED and _score(figure, rota) < _score(figure, cells[other]):
+                lost_on.append(store)
+        if lost_on:
+            behind.append(f"{heading.lower().removesuffix(' per second')} ({', '.join(lost_on)})")
+    notes = [_setting(page), f"Rota is behind in {_listed(behind)}." if behind else "", _ordinary_note(page)]
+    return "\n".join([table(["Measure", "Store", "Rota", "Celery", "Best other"], rows), "", *filter(None, notes)])
 
 
 def _settings() -> str:
@@ -66,50 +89,56 @@ def _settings() -> str:
     return "## Settings\n\n" + table(["Server or library", "Settings, unless a section states others"], SERVERS + libraries)
 
 
-def _headline(previous: str, section: Section, results: Results, facts: dict[str, str]) -> str:
-    """Return the README's table, with the section's column new and the other columns as in `previous`."""
-    lines = [[cell.strip() for cell in line.split("|")[1:-1]] for line in previous.splitlines() if line.startswith("|")]
-    old = {line[0]: dict(zip(lines[0], line, strict=True)) for line in lines[2:]}
-    rows = []
-    for store in sorted(TITLES):
-        for label, is_rota in ((f"**Rota on {TITLES[store]}**", True), (f"Best other on {TITLES[store]}", False)):
-            row = [label]
-            for heading, figure in HEADLINE.items():
-                if figure not in section.compared:
-                    row.append(old.get(label, {}).get(heading, NOT_MEASURED))
-                elif is_rota:
-                    row.append(report.cell(results, store, figure, "rota"))
-                else:
-                    row.append(report.best_peer_cell(results, store, figure))
-            rows.append(row)
-    measured = report.measured_table(["Library", *HEADLINE], rows, labels=1)
-    servers = [each for each in facts["versions"].split(", ") if each.lower().startswith(("postgresql", "valkey", "sqlite"))]
-    setting = f"One worker, on {', '.join([facts['machine'], *servers])}. Ratios vary between machines."
-    notes = [setting, _where_behind(rows), _ordinary_note(previous, section, results)]
-    return "\n".join([measured, "", *filter(None, notes)])
+def _sections(page: str) -> dict[str, str]:
+    """Return the page's sections by their heading line."""
+    return {part.splitlines()[0]: part.strip() for part in re.split(r"(?m)^(?=## )", page) if part}
 
 
-def _ordinary_note(previous: str, section: Section, results: Results) -> str:
-    """Return the line that describes the ordinary job and gives Rota's untuned rates. Other sections keep it as it was."""
-    if ORDINARY not in section.compared:
-        return next((line for line in previous.splitlines() if line.startswith(SAME_WORK)), "")
-    cells = {TITLES[store]: report.cell(results, store, UNTUNED, "rota") for store in sorted(TITLES)}
+def _rows(page: str, figure: Figure) -> list[dict[str, str]]:
+    """Return the rows of all tables in a figure's section, each with its cells by their column's heading."""
+    (section,) = (each for each in SECTIONS if figure in (*each.compared, *each.rota_only) and each.names[0] in PUBLISHED)
+    rows: list[dict[str, str]] = []
+    for text in re.findall(r"(?m)(?:^\|.*\n?)+", _sections(page).get(f"## {section.title}", "")):
+        header, _, *lines = ([cell.strip() for cell in line.split("|")[1:-1]] for line in text.splitlines())
+        rows += (dict(zip(header, line, strict=True)) for line in lines)
+    return rows
+
+
+def _compared(page: str, figure: Figure) -> dict[str, dict[str, str]]:
+    """Return a figure's cells by store and library, without their ratios."""
+    stores: dict[str, dict[str, str]] = {}
+    for row in _rows(page, figure):
+        if "Library" in row and (cell := row.get(figure.label, NOT_MEASURED)) != NOT_MEASURED:
+            stores.setdefault(row["Store"], {})[row["Library"]] = cell.partition(" (")[0]
+    return stores
+
+
+def _best_other(figure: Figure, cells: dict[str, str]) -> str | None:
+    others = [name for name in cells if not name.startswith(("**Rota**", "rota"))]
+    return max(others, key=lambda name: _score(figure, cells[name]), default=None)
+
+
+def _score(figure: Figure, cell: str) -> float:
+    """Return a number that is higher for a better cell."""
+    value = float(cell.split()[0].replace(",", ""))
+    return -value if figure.key.startswith(SMALLER_IS_BETTER) else value
+
+
+def _setting(page: str) -> str:
+    ((machine, versions),) = PROVENANCE.findall(page)
+    servers = [each for each in versions.split(", ") if each.lower().startswith(("postgresql", "valkey", "sqlite"))]
+    return f"One worker, on {', '.join([machine, *servers])}. Ratios vary between machines."
+
+
+def _ordinary_note(page: str) -> str:
+    """Return the line that describes the ordinary job and gives Rota's untuned rates."""
+    rows = _rows(page, UNTUNED)
+    if not rows:
+        return ""
+    untuned = next((row for row in rows if UNTUNED.label in row.values()), {})
+    cells = {store: untuned.get(f"Rota on {store}", NOT_MEASURED) for store in sorted(TITLES.values())}
     rates = [f"{rate} ({store})" for store, rate in cells.items() if rate != NOT_MEASURED]
     return f"{SAME_WORK} {EVERYTHING_ON} {_listed(rates)} per second." if rates else SAME_WORK
-
-
-def _where_behind(rows: list[list[str]]) -> str:
-    """Return a sentence that names every cell of the README's table in which another library is better, if there is one."""
-    clauses = []
-    for column, (heading, figure) in enumerate(HEADLINE.items(), start=1):
-        stores = [
-            TITLES[store]
-            for store, rota, other in zip(sorted(TITLES), rows[::2], rows[1::2], strict=True)
-            if _is_behind(figure, rota[column], other[column])
-        ]
-        if stores:
-            clauses.append(f"{heading.lower().removesuffix(' per second')} ({', '.join(stores)})")
-    return f"Rota is behind in {_listed(clauses)}." if clauses else ""
 
 
 def _listed(items: list[str]) -> str:
@@ -117,20 +146,7 @@ def _listed(items: list[str]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
-def _is_behind(figure: Figure, rota_cell: str, other_cell: str) -> bool:
-    if NOT_MEASURED in (rota_cell, other_cell):
-        return False
-    rota, other = (float(cell.split()[0].replace(",", "")) for cell in (rota_cell, other_cell))
-    return rota > other if figure.key.startswith(SMALLER_IS_BETTER) else rota < other
-
-
-def _split(page: Path) -> tuple[str, str, str]:
-    """Return a page's text before, between and after its markers."""
-    before, rest = page.read_text("utf-8").split(START)
-    block, after = rest.split(END)
-    return before, block, after
-
-
 def _replace_block(page: Path, text: str) -> None:
-    before, _, after = _split(page)
+    before, rest = page.read_text("utf-8").split(START)
+    _, after = rest.split(END)
     page.write_text(f"{before}{START}\n{text}\n{END}{after}", "utf-8")

@@ -103,11 +103,6 @@ def cell(results: Results, store: str, figure: Figure, contender: str) -> str:
     return NOT_MEASURED if value is None else figure.format.format(value)
 
 
-def best_peer_cell(results: Results, store: str, figure: Figure) -> str:
-    peer = results.best_peer(store, figure.key)
-    return NOT_MEASURED if peer is None else f"{cell(results, store, figure, peer)} ({peer})"
-
-
 def measured_table(header: list[str], rows: list[list[str]], labels: int) -> str:
     """Return a table without the rows and columns that have no figure. The first `labels` columns are not figures."""
     rows = [row for row in rows if any(value != NOT_MEASURED for value in row[labels:])]

@@ -55,13 +55,17 @@ UNTUNED = Figure("Untuned, everything on: jobs per second", "ordinary untuned")
 THROUGHPUT = Figure("Jobs per second", "throughput")
 ENQUEUE = Figure("Enqueues per second", "enqueue")
 LATENCY = Figure("Median", "latency call p50", MILLISECONDS)
+ONE_STEP = Figure("Queued jobs per second, one step", "steps queued")
+FIVE_STEPS = Figure("Queued jobs per second, five steps", "steps queued five")
 HEADLINE = {
     "Ordinary jobs per second": ORDINARY,
     "Empty jobs per second": THROUGHPUT,
+    "One-step jobs per second": ONE_STEP,
+    "Five-step jobs per second": FIVE_STEPS,
     "Enqueues per second": ENQUEUE,
     "Median latency": LATENCY,
 }
-"""The columns of the README's table."""
+"""The measures of the README's table."""
 
 FLEET_EVENTS = {
     "idle": "idle worker and second",
@@ -394,8 +398,8 @@ SECTIONS = (
         compared=(
             Figure("Steps per second, one job", "steps one job"),
             Figure("Steps per second, 16 jobs", "steps many jobs"),
-            Figure("Queued jobs per second, one step", "steps queued"),
-            Figure("Queued jobs per second, five steps", "steps queued five"),
+            ONE_STEP,
+            FIVE_STEPS,
             Figure("Queued jobs per second, five async steps", "steps queued five async"),
             Figure("Server CPU time per step", "steps cpu", MICROSECONDS),
             Figure("Signal", "steps signal", MILLISECONDS),

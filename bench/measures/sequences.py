@@ -1,22 +1,16 @@
-"""Ordered jobs, in many short sequences and in one long one, against the last release and Procrastinate's locks."""
+"""Ordered jobs, in many short sequences and in one long one, against Procrastinate's locks."""
 
 from __future__ import annotations
 
-import os
-import shutil
 import time
-from dataclasses import replace
 
-from bench.contenders import ADAPTERS, LAST_RELEASE, RELEASE, Contender
-from bench.environments import WORK
+from bench.contenders import Contender
 from bench.session import Measure, Session, rate
 from bench.usage import cpu_seconds, server_pid
 from bench.workers import Broken, Run
 
 
 def act(session: Session, contender: Contender) -> None:
-    if contender.name == LAST_RELEASE:
-        contender = _with_released_source(contender)
     shapes = {"many sequences": (session.size(20_000, 1_000), 5), "one sequence": (1, session.size(50_000, 1_000))}
     for figure, (sequences, length) in shapes.items():
         with session.run(contender) as run:
@@ -42,10 +36,4 @@ def _drain(run: Run, jobs: int, seconds: float) -> tuple[float, float]:
     return done / took, cpu / done
 
 
-def _with_released_source(contender: Contender) -> Contender:
-    folder = WORK / RELEASE.name.removesuffix(".tar.xz")
-    shutil.unpack_archive(RELEASE, folder)
-    return replace(contender, variables={"PYTHONPATH": f"{folder}{os.pathsep}{ADAPTERS}"})
-
-
-MEASURE = Measure("sequences", act, lambda contender: contender.name in ("rota", LAST_RELEASE, "procrastinate"), rounds=2)
+MEASURE = Measure("sequences", act, lambda contender: contender.name in ("rota", "procrastinate"), rounds=2)

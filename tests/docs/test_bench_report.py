@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from bench import costs, estimates, pages, report
+from bench.contenders import ROOT
 from bench.figures import NOT_MEASURED, Results, Samples
 from bench.measures import DEFAULT, FOR_DEVELOPERS, NAMES
 from bench.measures.mixed import overtakers
@@ -42,8 +43,13 @@ def save(root: Path, name: str, samples: Samples, when: str = "2030-01-01", *tro
     (section,) = (section for section in SECTIONS if name in section.names)
     results = Results(samples)
     facts = {"when": when, "machine": "2 cores", "versions": "rota 1.0"}
-    pages.save(section, report.render_section(section, results, facts, list(troubles)), results, facts, root)
+    pages.save(section, report.render_section(section, results, facts, list(troubles)), facts, root)
     return (root / "bench" / "RESULTS.md").read_text("utf-8").replace(report.TIMES, "x")
+
+
+def readme_rows(root: Path) -> list[str]:
+    lines = (root / "README.md").read_text("utf-8").replace(NOT_MEASURED, "-").splitlines()
+    return [line for line in lines if line.startswith("|")][2:]
 
 
 def test_a_section_shows_its_figures_ratios_and_failures(root: Path) -> None:
@@ -80,23 +86,36 @@ def test_a_rate_misses_its_target_on_either_side() -> None:
     assert "| 0.97 to 1.01 | 0.9, **missed** | 0.99, met | 1.1, **missed** |" in report.targets_table(Results(shares))
 
 
-def test_a_partial_run_replaces_only_its_own_section_and_column(root: Path) -> None:
+def test_a_partial_run_replaces_only_its_own_section_and_rows(root: Path) -> None:
     save(root, "latency", LATENCY, "2030-01-01")
     save(root, "throughput", {key: [1] for key in THROUGHPUT}, "2030-01-02")
     page = save(root, "throughput", THROUGHPUT, "2030-01-03")
     assert page.index("2030-01-03 on 2 cores") < page.index("## Throughput") < page.index("8,000") < page.index("## Latency")
     assert page.count("2 cores") == 1
     readme = (root / "README.md").read_text("utf-8")
-    assert "| **Rota on SQLite** | 8,000 | 2.00 ms |\n| Best other on SQLite | 5,000 (huey) | 20.00 ms (slowq) |" in readme
+    assert readme_rows(root) == [
+        "| Empty jobs per second | SQLite | 8,000 | - | 5,000 (huey) |",
+        "| Median latency | SQLite | 2.00 ms | - | 20.00 ms (slowq) |",
+    ]
     assert readme.startswith("before\n")
     assert readme.endswith("\nafter\n")
 
 
-def test_the_readme_has_only_the_best_other_library_of_a_store(root: Path) -> None:
-    rates = {"rota": 3_000, "celery": 600, "dramatiq": 1_300}
-    save(root, "ordinary", {("redis", "ordinary", name): [rate] for name, rate in rates.items()})
-    rows = [line for line in (root / "README.md").read_text("utf-8").splitlines() if "Redis" in line]
-    assert rows == ["| **Rota on Redis** | 3,000 |", "| Best other on Redis | 1,300 (dramatiq) |"]
+def test_the_readme_has_celery_beside_the_best_other_library_of_a_store(root: Path) -> None:
+    rates = {"rota": 3_000, "rota async": 4_000, "celery": 600, "dramatiq": 1_300, "huey": 900}
+    save(root, "throughput", {("redis", "throughput", name): [rate] for name, rate in rates.items()})
+    assert readme_rows(root) == ["| Empty jobs per second | Redis | 3,000 | 600 | 1,300 (dramatiq) |"]
+
+
+def test_the_readme_has_jobs_with_steps_beside_dbos(root: Path) -> None:
+    save(root, "steps", {("postgres", "steps queued five", name): [rate] for name, rate in (("rota", 150), ("dbos", 200))})
+    assert readme_rows(root) == ["| Five-step jobs per second | PostgreSQL | 150 | - | 200 (DBOS) |"]
+    assert "Rota is behind in five-step jobs (PostgreSQL)." in (root / "README.md").read_text("utf-8")
+
+
+def test_the_readme_shows_the_published_figures() -> None:
+    block = pages.headline((ROOT / "bench" / "RESULTS.md").read_text("utf-8"))
+    assert f"{pages.START}\n{block}\n{pages.END}" in (ROOT / "README.md").read_text("utf-8")
 
 
 def test_the_untuned_job_is_compared_with_no_other_library(root: Path) -> None:
@@ -108,10 +127,10 @@ def test_the_untuned_job_is_compared_with_no_other_library(root: Path) -> None:
     assert "| Same work, Rota's handler: jobs per second | 9,000 |" in page
 
 
-def test_the_readme_has_the_same_work_in_its_column_and_the_untuned_job_in_a_note(root: Path) -> None:
+def test_the_readme_has_the_same_work_in_its_row_and_the_untuned_job_in_a_note(root: Path) -> None:
     save(root, "ordinary", ORDINARY)
     readme = (root / "README.md").read_text("utf-8")
-    assert "| **Rota on Redis** | 6,000 |\n| Best other on Redis | 8,000 (mayu) |" in readme
+    assert readme_rows(root) == ["| Ordinary jobs per second | Redis | 6,000 | - | 8,000 (mayu) |"]
     assert f"{pages.SAME_WORK} {pages.EVERYTHING_ON} 2,500 (Redis) and 2,700 (SQLite) per second.\n" in readme
 
 
@@ -152,6 +171,7 @@ def test_a_page_has_the_figures_of_one_machine(root: Path) -> None:
     page = root / "bench" / "RESULTS.md"
     page.write_text(save(root, "latency", LATENCY).replace("2 cores", "64 cores"), "utf-8")
     assert "## Latency" not in save(root, "throughput", THROUGHPUT)
+    assert "latency" not in (root / "README.md").read_text("utf-8")
 
 
 def test_capacity_follows_from_the_costs() -> None:
