@@ -25,6 +25,7 @@ from rota.celery import checks, pool, transfer
 from rota.celery.settings import PREFIX, Settings, client, required_url
 
 _TRACE_FRAMES = 4
+_SEPARATE_BEAT = "note: keep running `celery beat` for this application's schedules. -B cannot replace it: `check -B` shows why"
 _RETENTION = (
     "note: a task's arguments stay readable in its job after it ends: by default for a day, or until a failed job is deleted. "
     "To keep none, name a Rota(url, keep_succeeded=0, keep_failed=0, keep_cancelled=0) in broker_transport_options['app']"
@@ -81,12 +82,13 @@ def check(ctx: click.Context, /, **flags: Any) -> None:
     refused = [*failures, *checks.refusals(celery, kind, with_beat=with_beat, scheduler=scheduler)]
     lines = [
         *(f"refused: {each}" for each in refused),
-        *(f"refused with -B: {each}" for each in (() if with_beat else checks.beat_refusals(celery, scheduler))),
         *(f"differs: {each}" for each in checks.differences(celery)),
         *(f"differs: {each}" for each in checks.pool_differences(celery, kind, flags["autoscale"], patched=patched)),
         *(f"differs: {each}" for each in checks.flag_differences(celery)),
     ]
     click.echo("\n".join(lines) or "Nothing in the settings, queues, tasks, flags or signal handlers differs on Rota.")
+    if not with_beat and any(checks.beat_refusals(celery, scheduler)):
+        click.echo(_SEPARATE_BEAT)
     if _keeps_jobs(celery):
         click.echo(_RETENTION)
     ctx.exit(1 if refused else 0)

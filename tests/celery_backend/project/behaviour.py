@@ -641,6 +641,7 @@ def test_check_takes_the_workers_flags():
     ("command", "status", "text"),
     [
         ((*ROTA, "-A", "shop", "check"), 0, "differs: the rate_limit of shop.limited"),
+        ((*ROTA, "-A", "shop", "check", "--scheduler", "my:Own"), 0, "note: keep running `celery beat`"),
         ((*ROTA, "-A", "shop", "worker", "--detach"), 2, "use `celery worker --detach`"),
         (
             (sys.executable, "-m", "celery", "-A", "shop", "worker", "-B", "--scheduler", "my:Own"),
@@ -654,6 +655,7 @@ def test_commands_print_the_expected_text_and_exit_status(command, status, text,
     done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=120, cwd=tmp_path, env=environment)
     assert text in done.stdout + done.stderr
     assert done.returncode == status
+    assert status or "refused" not in done.stdout
 
 
 def test_a_warm_shutdown_waits_for_the_task(worker):
