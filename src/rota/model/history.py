@@ -43,7 +43,7 @@ class Activity(Struct, frozen=True, array_like=True, gc=False):
     expired: int = 0
     """The jobs that expired before they started. They are not attempts."""
     last_success: Micros = 0
-    """When the last success ended, rounded up to the end of its second. Zero if there was none, or 0.2.0 recorded it."""
+    """When the last success ended, rounded up to the end of its second. Zero if none is recorded."""
 
     @classmethod
     def merge(cls, activities: Iterable[Activity]) -> Activity:

@@ -20,16 +20,16 @@ class StoredSchedule(Struct, frozen=True):
 
     state: ScheduleRow
     job: NewJob
-    """Each run gives it an id and a due time. Until then, its id is empty, or in the form of `rota.rules.schedules.legacy`."""
+    """Each run gives it an id and a due time. Until then, its id names no job, and a store keeps it unchanged."""
     catch_up: Micros
     revision: str = ""
     """The store gives it a new value at every write, and a swap compares it."""
     inherited: tuple[str, ...] | None = None
-    """The options that follow the task. `None` if 0.3.0 wrote it last, so use `rules.schedules.options.inherited`."""
+    """The options that follow the task. If they are not recorded, `rules.schedules.options.inherited` derives them."""
     unknown: str = ""
     """The fields that a later release added, as JSON and nested as they were stored. The store writes them back."""
     inherited_key: tuple[tuple[str, Any], ...] | None = None
-    """The options of the unique key that follow the task, each with its last value. `None` if 0.5.0 created the schedule.
+    """The options of the unique key that follow the task, each with its last value. `None` if they are not recorded.
 
     If the job has another value, that option was set since.
     """

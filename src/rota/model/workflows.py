@@ -51,7 +51,7 @@ class Link(Struct, frozen=True, gc=False):
     reason: str | None = None
     """Why the parent did not succeed."""
     arrival: Micros | None = None
-    """When a signal or message arrived, by the store's clock. It rises within a job. Rota 0.3.0 stores none."""
+    """When a signal or message arrived, by the store's clock, if that is recorded. It rises within a job."""
 
 
 @like_dataclass

@@ -333,8 +333,7 @@ def _encode_completion(end: Completion) -> tuple[object, ...]:
     """Return the values of a completion, in the order below. Values at the end may be omitted if they are not set.
 
     - id, claim, outcome, took, keep. `keep` is always true for a job that runs again.
-    - wait, excuse, unknown_releases. `excuse` is 1 if the claim uses no attempt. `unknown_releases` is
-      `Released.unknown_releases`.
+    - wait, excuse, unknown_releases. `excuse` is 1 if the claim uses no attempt.
     - reason, result, type, message, trace.
     - keeps start, listens, continuation, cause. `keeps start` is whether an at-most-once job still counts as started.
     """
