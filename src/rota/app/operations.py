@@ -9,6 +9,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 from uuid import UUID
 
+from msgspec import UNSET, UnsetType
 from msgspec.structs import replace
 
 from rota._utils.clock import Micros, to_timestamp
@@ -86,6 +87,8 @@ class Operations:
         queue: str | None = None,
         task: TaskOrName | None = None,
         key: str | None = None,
+        fair: str | UnsetType = UNSET,
+        sequence: str | UnsetType = UNSET,
         limit: int = 50,
         before: str | UUID | None = None,
         search: str | None = None,
@@ -100,7 +103,10 @@ class Operations:
         selects the jobs whose last attempt failed: failed ones, and those that wait for a retry. `failed_since` and
         `failed_before` select those among them whose last failure was in that period.
 
-        Raises `ConfigError` for an unknown status, and for a queue that has no jobs and that no worker serves.
+        `fair` selects by fairness key, and `sequence` by the name of a sequence.
+
+        Raises `ConfigError` for an unknown status, for a queue that has no jobs and that no worker serves, and for a `fair` or
+        `sequence` that is empty or `None`.
         """
         task = optional_task_name(task)
         key = self._core.client.stored_key(key)
@@ -110,12 +116,16 @@ class Operations:
         )
         since = None if failed_since is None else to_timestamp(failed_since, "failed_since")
         until = None if failed_before is None else to_timestamp(failed_before, "failed_before")
-        if search is not None or failing or oldest_first or failed_since or failed_before:  # `find` has validated the rest
+        names = self._callers_filter(admin.where(fair=fair, sequence=sequence))
+        # `find` has validated the rest.
+        if search is not None or names.fair or names.sequence or failing or oldest_first or failed_since or failed_before:
             wanted = admin.Search(
                 admin.jobs.filter_by(status).states,
                 queue,
                 task,
                 key,
+                fair=names.fair,
+                sequence=names.sequence,
                 query=search,
                 failing=failing,
                 failed_since=since,
