@@ -388,8 +388,9 @@ def run_hangs(site: Site, *, stored: bool = False, by_hand: bool = False, timeou
     site.run(4, step=2)
 
 
-def run_never_ends(site: Site, error: Exception, minutes: int) -> None:
-    site.start(max_attempts=100).using(key="work").schedule("*/10 * * * *")
+def run_never_ends(site: Site, error: Exception, minutes: int, *, stored: bool = False) -> None:
+    work = site.start(max_attempts=100).using(key="work")
+    (work.save_schedule if stored else work.schedule)(Cron("*/10 * * * *"))
     site.app.drain()
     site.error = error
     site.run(minutes, step=10)
@@ -549,6 +550,10 @@ SITUATIONS: dict[str, tuple[Callable[[Site], None], list[tuple[str, int]]]] = {
     "another job hangs with a schedule's key": (partial(run_hangs, by_hand=True), [(STOPPED, 8), (RUNS, 24)]),
     "a scheduled run snoozes for ever with its key": (
         partial(run_never_ends, error=Snooze(600), minutes=90),
+        [(STOPPED, 80), (RUNS, 110)],
+    ),
+    "... of a stored schedule that has never succeeded": (
+        partial(run_never_ends, error=Snooze(600), minutes=90, stored=True),
         [(STOPPED, 80), (RUNS, 110)],
     ),
     "mail waits behind hours of work that shrinks": (partial(mail_waits, ahead=300), [(WAITING, 13)]),
