@@ -17,7 +17,7 @@ from sqlalchemy import text
 from sqlalchemy.ext.asyncio import async_sessionmaker
 from sqlalchemy.orm import sessionmaker
 
-from rota import Rota, current_job
+from rota import Every, Rota, current_job
 from rota.errors import ConfigError, JobNotFound, StoreUnavailable
 from rota.testing import (
     Clock,
@@ -84,6 +84,32 @@ def test_jobs_run_with_sessions_of_their_own(app: Rota) -> None:
         assert (job.wait().status, len(job.attempts()), len(job.steps())) == ("succeeded", 1, 1)
         assert assert_enqueued(count).result() == 1
         connection.rollback()
+
+
+def test_a_schedule_that_is_saved_in_the_transaction_runs(app: Rota) -> None:
+    sync = app.task(name="sync")(lambda: None)
+    with connect(app) as connection:
+        connection.execute("begin")
+        with app.within(connection):
+            sync.save_schedule(Every("10min", name="acme"))
+        assert [each.name for each in app.schedules()] == ["acme"]
+        assert len(drain_through(app, minutes=11)) == 1
+        connection.rollback()
+    assert app.schedules() == []
+
+
+def test_a_transaction_after_a_committed_change_is_not_joined(app: Rota) -> None:
+    sync = app.task(name="sync")(lambda: None)
+    with connect(app) as connection:
+        connection.execute("begin")
+        with app.within(connection):
+            sync.save_schedule(Every("10min", name="acme"))
+        connection.execute("commit")  # psycopg hides this from Rota
+        connection.execute("begin")
+        assert app.schedules()
+        app.delete_schedule(sync, "acme")
+        connection.rollback()
+    assert app.schedules() == []
 
 
 def test_async_jobs_run_with_sessions_of_their_own(app: Rota) -> None:

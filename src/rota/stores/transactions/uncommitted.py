@@ -59,6 +59,7 @@ class Observer(Protocol):
     has_worker: bool
 
     def enqueued(self, transaction: Uncommitted, ids: Sequence[str]) -> None: ...
+    def changed(self, transaction: Uncommitted, probe: QueryCall) -> None: ...
     def discarded(self, message: str) -> None: ...
 
     def join_transaction(self, transaction: Uncommitted) -> None:
@@ -166,7 +167,7 @@ class Uncommitted:
         """Note a change to a limit, a key, a schedule or jobs. `probe` reads the rows that it has changed."""
         self._add(subject, new_id(), None, dialect, observer, probe)
         if observer is not None:
-            observer.enqueued(self, ())
+            observer.changed(self, probe)
 
     def _add(
         self,
