@@ -27,7 +27,9 @@ def cost(value: str) -> int:
 
 def effective(spec: Options, defaults: Options) -> Options:
     """Return the options that the manual gives a task under these defaults."""
-    excluded = ["at_most_once", "strict_steps"] if "size" in spec else ["at_most_once"] * (spec.get("retry") is not None)
+    excluded = ["at_most_once"] * (spec.get("retry") is not None) + ["pausable"] * ("at_most_once" in spec)
+    if "size" in spec:
+        excluded = ["at_most_once", "strict_steps", "pausable"]
     return {name: value for name, value in defaults.items() if name not in excluded} | spec
 
 

@@ -49,6 +49,7 @@ class _Planner:
         self.transactions = random.Random(f"transactions {seed}")
         self.declarations = random.Random(f"declarations {seed}")
         self.sequences = random.Random(f"sequences {seed}")
+        self.pauses = random.Random(f"pauses {seed}")
         self.weights: dict[str, int] = {}
         self.names = list("abc"[: rng.randint(1, 3)])
         # Gathers enqueue task "a", so it has no steps.
@@ -74,6 +75,8 @@ class _Planner:
                 plan[at:at] = self.outage(task)
         if self.sequences.random() < 0.3:
             plan = [(verb, given | self.with_sequences(given["specs"]) if verb == "deploy" else given) for verb, given in plan]
+        if self.pauses.random() < 0.3:
+            plan = [(verb, given | self.with_pausable(given) if verb == "deploy" else given) for verb, given in plan]
         if self.transactions.random() < 0.5:
             return plan
         return [(verb, given | self.transactional() if verb == "deploy" else given) for verb, given in plan]
@@ -92,6 +95,16 @@ class _Planner:
         choices = [{}, {"sequence": "s"}, {"sequence": "t", "halt": True}]
         allowed = [name for name, spec in specs.items() if self.kinds[name] != "batch" and spec.get("key") != "debounce"]
         return {"specs": specs | {name: specs[name] | self.sequences.choice(choices) for name in allowed}}
+
+    def with_pausable(self, release: Options) -> Options:
+        """Make the tasks of a release pausable, each by itself or through the defaults."""
+        specs, defaults = release["specs"], release["defaults"]
+        if "at_most_once" in defaults:
+            return {}
+        if self.pauses.random() < 0.5:
+            return {"defaults": defaults | {"pausable": True}}
+        allowed = [name for name, spec in specs.items() if self.kinds[name] != "batch" and "at_most_once" not in spec]
+        return {"specs": specs | {name: specs[name] | {"pausable": True} for name in allowed}}
 
     def transactional(self) -> Options:
         """Draw the tasks of a release that write in an `@app.transaction`, as do their steps."""

@@ -120,6 +120,10 @@ class TaskFactory:
         check_flag("keep_result", chosen.keep_result)
         check_flag("isolated", chosen.isolated)
         check_task_strict_steps(chosen.strict_steps)
+        if check_flag("pausable", chosen.pausable) and chosen.at_most_once:
+            raise ConfigError(
+                "pausable=True contradicts at_most_once=True, because a paused job starts again: set one of them to False"
+            )
         check_mode(chosen.job_logs)
         check_version(chosen.version)
         retention = task_retention(chosen.keep_succeeded, chosen.keep_failed, chosen.keep_cancelled)
@@ -148,6 +152,7 @@ class TaskFactory:
                 soft_timeout=soft_timeout,
                 fair=None if chosen.fair is None else FairKey(name, function, chosen.fair),
                 strict_steps=chosen.strict_steps,
+                pausable=chosen.pausable,
                 job_logs=chosen.job_logs,
                 version=chosen.version,
                 retention=retention,

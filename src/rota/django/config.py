@@ -31,6 +31,7 @@ TASK_OPTIONS = (
     "soft_timeout",
     "fair",
     "strict_steps",
+    "pausable",
     "job_logs",
     "version",
     "keep_succeeded",

@@ -40,6 +40,8 @@ class Interrupted(Struct, frozen=True):
     reason: str
     started: bool = True
     """Whether the task function was called. If not, the job keeps its position in the queue."""
+    keeps_position: bool = False
+    """Whether the job keeps that position although it has started."""
 
 
 End = Raised | Stopped | Interrupted
@@ -54,8 +56,8 @@ def decide(end: End, job: Claimed, policy: RetryPolicy, draw: float, limits: Seq
     match end:
         case Stopped():
             return Cancelled()
-        case Interrupted(reason, started):
-            return Released(reason, keeps_position=not started)
+        case Interrupted(reason, started, keeps_position):
+            return Released(reason, keeps_position=keeps_position or not started)
         case Raised(_, failure, True):
             return Failed(failure)
         case Raised(Snooze() as snooze, _) if snooze._limit:

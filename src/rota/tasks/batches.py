@@ -38,8 +38,7 @@ C_co = TypeVar("C_co", covariant=True)
 
 REFUSED_OPTIONS = {
     "at_most_once": "a batch finds a bad item by running the others again; pass max_attempts=1 for no retries",
-    "strict_steps": "a batch has no steps",
-    "version": "a batch has no steps",
+    **dict.fromkeys(("strict_steps", "pausable", "version"), "a batch has no steps"),
     **dict.fromkeys(("sequence", "halt"), "its items run together, not one after another"),
 }
 

@@ -48,7 +48,7 @@ def with_defaults(
 def _is_excluded(name: str, value: Any, chosen: Mapping[str, Any]) -> bool:
     """Return whether this default contradicts an option that is already chosen."""
     match name:
-        case "retry":
+        case "retry" | "pausable":
             return bool(chosen.get("at_most_once"))
         case "at_most_once":
             retry = chosen.get("retry", DEFAULT)

@@ -25,6 +25,10 @@ set closed_until = null, opens_at = null, paused_until = case when paused_until 
 where {is_asked} and closed_until > :now
 returning name
 
+-- name: paused_among
+-- A row for each of these partitions, [name, key], that is paused now.
+select name from rota_rooms where {is_asked} and not {is_not_paused}
+
 -- name: paused_partition_stats
 -- Like `partition_stats`, for the partitions that are paused now.
 {stats_of_r} from rota_rooms as r where paused_until > :now

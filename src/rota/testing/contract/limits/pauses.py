@@ -66,6 +66,13 @@ class LimitPauses:
         assert [_started(store, worker, limits, at) for at in (NOW + SECOND, end - SECOND, end)] == [0, 0, 1]
         assert store.paused_partitions(end) == []
 
+    def test_a_partition_counts_as_paused_only_during_its_own_pause(self, store: Store) -> None:
+        store.pause_partitions([_A], until=NOW + _HOUR, by="", now=NOW)
+        assert [store.is_any_paused(each, NOW) for each in ([_B, _A], [_B], [("other", _A[1])])] == [True, False, False]
+        assert not store.is_any_paused([_A], NOW + _HOUR)
+        store.resume_partitions([_A], NOW)
+        assert not store.is_any_paused([_A], NOW)
+
     def test_neither_a_pause_nor_a_cooldown_shortens_the_other_and_a_resume_ends_both(self, store: Store) -> None:
         store.pause_partitions([_A], until=NOW + _HOUR, by="", now=NOW)
         start_cooldown(store, [Partition(*_A)], SECOND, NOW)
