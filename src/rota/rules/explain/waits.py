@@ -21,6 +21,7 @@ from rota.rules.steps.names import SEEN, SIGNAL, split_name, step_of, tag_of
 
 _MAX_LISTED = 5
 _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
+_GATHER_WITH_HEIRS = re.compile(r'\{"jobs":\d+,"task (?:[^"\\]|\\.)*":1[,}]')
 
 
 @like_dataclass
@@ -169,6 +170,11 @@ def gathered(step: Link) -> int | None:
     """Return the number of jobs that a step enqueued, if its value is that of a gather."""
     found = _GATHER.match(step.result or "")
     return None if found is None else int(found[1])
+
+
+def passes_priority_on(step: Link) -> bool:
+    """Return whether a step is a gather whose jobs have inherited their priority. The beginning of its value is enough."""
+    return _GATHER_WITH_HEIRS.match(step.result or "") is not None
 
 
 def _fields(step: Link) -> dict[str, int]:

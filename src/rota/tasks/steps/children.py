@@ -40,6 +40,7 @@ class Children:
     new_jobs: Callable[[Iterable[Sequence[Any]]], Iterable[NewJob]]
     keeps_result: bool | None
     at_most_once: bool
+    inherits_priority: bool
     signature: Signature | None = None
 
     @contextmanager
@@ -112,7 +113,10 @@ def children_of(task: object, client: Enqueuer, priority: int) -> Children:
     `priority` is that of the gathering job.
     """
     task = as_task(task)
-    if priority and isinstance(task, BoundTask | NamedTask) and not _has_priority(task, client):
+    if not isinstance(task, BoundTask | NamedTask):
+        raise ConfigError(f"gather got {brief(task)}: pass a task, and its calls as a list of tuples")
+    inherits_priority = not _has_priority(task, client)
+    if priority and inherits_priority:
         task = task.using(priority=priority)
     if isinstance(task, BoundTask):
         declared, connection = task._task, task._connection
@@ -127,9 +131,10 @@ def children_of(task: object, client: Enqueuer, priority: int) -> Children:
             task._new_jobs,
             declared.keep_result,
             declared.at_most_once,
+            inherits_priority,
             declared.signature,
         )
-    elif isinstance(task, NamedTask):
+    else:
         options = task._options()
         connection = task._connection
         children = Children(
@@ -139,10 +144,9 @@ def children_of(task: object, client: Enqueuer, priority: int) -> Children:
             lambda calls: task._new_jobs(calls, options),
             client.keeps_result(task.name),
             client.runs_at_most_once(task.name),
+            inherits_priority,
             client.signature_of(task.name),
         )
-    else:
-        raise ConfigError(f"gather got {brief(task)}: pass a task, and its calls as a list of tuples")
     if children.client is not client:
         if names := two_stores(client.app, children.client.app):
             raise ConfigError(

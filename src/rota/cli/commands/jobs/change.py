@@ -249,7 +249,7 @@ def edit(
 
     Select jobs by id or by filter. A filter without --status matches all waiting jobs. An edited job becomes scheduled if it is
     due later and queued if it is due now. A held job is queued and checked against its limits again. Running and finished jobs
-    cannot be edited.
+    cannot be edited. A new priority also goes to the waiting jobs that inherited it in a gather.
 
     Before the subcommand, --queue is a filter.
 
