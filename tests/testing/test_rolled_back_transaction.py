@@ -98,14 +98,14 @@ def test_a_schedule_that_is_saved_in_the_transaction_runs(app: Rota) -> None:
     assert app.schedules() == []
 
 
+@pytest.mark.parametrize("app", ["postgres"], indirect=True)
 def test_a_transaction_after_a_committed_change_is_not_joined(app: Rota) -> None:
     sync = app.task(name="sync")(lambda: None)
     with connect(app) as connection:
         connection.execute("begin")
         with app.within(connection):
             sync.save_schedule(Every("10min", name="acme"))
-        connection.execute("commit")  # psycopg hides this from Rota
-        connection.execute("begin")
+        connection.cursor().execute("commit; begin")  # psycopg hides this from Rota
         assert app.schedules()
         app.delete_schedule(sync, "acme")
         connection.rollback()
