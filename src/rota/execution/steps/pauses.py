@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 from contextlib import suppress
+from typing import cast
 
 from rota._utils.clock import monotonic
 from rota.errors import StoreError
@@ -11,6 +12,7 @@ from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Run, StepCall
 from rota.rules.limits.partitions import BadKey
 from rota.rules.queues.pauses import is_queue_paused, pause_name
+from rota.tasks.app_protocol import App
 
 _LOOK_INTERVAL = 1.0
 """The least seconds between two looks at the pauses. The job's claim counts as the first. Workers look as often."""
@@ -22,8 +24,9 @@ class Pauses:
     def __init__(self, run: Run, journal: Journal) -> None:
         self._run = run
         self._journal = journal
+        self._app = cast(App, run.client.app)
         # A test's steps take no time, so they would all begin before the first look.
-        is_test = run.client.app.clock is not None or run.client.replays_strict_tasks
+        is_test = self._app.clock is not None or run.client.replays_strict_tasks
         self._interval = 0.0 if is_test else _LOOK_INTERVAL
         self._stop_at: float | None = None
         """The result of the last `_look`."""
@@ -31,7 +34,7 @@ class Pauses:
     async def check(self, call: StepCall, *, in_block: bool = False) -> None:
         """End the run before this new step or wait, if the job is paused and no work would have to be repeated."""
         run = self._run
-        if call.outer is not None or run.rehearsed is not None or run.client.app.eager:
+        if call.outer is not None or run.rehearsed is not None or self._app.eager:
             return
         looked_at = run.earlier.pauses_read_at or (run.attempt.started or 0) / 1e9
         with suppress(StoreError):  # a later step looks again
@@ -47,7 +50,7 @@ class Pauses:
 
     def _look(self) -> float | None:
         """Return when to release the job, from `monotonic`, or `None` if it is not paused."""
-        app, job = self._run.client.app, self._run.job
+        app, job = self._app, self._run.job
         paused = app.store.paused(app.now()).queues
         now = monotonic()
         if is_queue_paused(job.queue, paused) or self._has_paused_partition():
@@ -58,7 +61,7 @@ class Pauses:
         return None
 
     def _has_paused_partition(self) -> bool:
-        app, job = self._run.client.app, self._run.job
+        app, job = self._app, self._run.job
         if (registry := app._core.limit_registry) is None:
             return False
         try:
