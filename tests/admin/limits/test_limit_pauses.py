@@ -119,3 +119,13 @@ def test_paused_jobs_run_once_their_limit_has_left_the_code(store_url: str) -> N
     with Rota(store_url) as after:
         after.task(name="call")(lambda tenant: None)
         assert len(after.drain()) == 1
+
+
+def test_a_key_that_is_too_large_when_it_is_expanded_is_refused(clocked):
+    key = ("acme",)
+    for _ in range(21):
+        key = (key, key)
+    with pytest.raises(ConfigError, match="the key is a tuple of more than 10,000,000 characters"):
+        clocked.pause_limit("api", key=key)
+    with pytest.raises(ConfigError, match="fair is a tuple of more than"):
+        clocked.task(name="plain")(lambda: None).using(fair=key)

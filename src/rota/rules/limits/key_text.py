@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections.abc import Sequence
 from enum import Enum
 from typing import TYPE_CHECKING
 from uuid import UUID
@@ -22,6 +23,10 @@ KEY_LIMIT = 200
 KEY_TYPES = "a str, a finite number, a bool, None, a UUID, or a tuple of these"
 
 
+class KeyTooLarge(ValueError):
+    """A tuple or list is too large to be a key."""
+
+
 def key_text(value: object) -> str:
     """Return a partition key as JSON that is the same for equal values, before and after a round trip through the store.
 
@@ -31,7 +36,7 @@ def key_text(value: object) -> str:
     >>> key_text((7, "acme", 2.0)), key_text("7")
     ('[7,"acme",2]', '"7"')
     """
-    text = _to_json(value)
+    text = _to_json(value, {})
     if len(text) <= KEY_LIMIT:
         return text
     from hashlib import sha256  # imported late: it loads megabytes of OpenSSL, and long keys are rare
@@ -66,12 +71,13 @@ def spellings(key: str) -> tuple[str, ...]:
     return (key,) if key.startswith('"') else (key, f'"{key}"')
 
 
-def _to_json(value: object) -> str:
+def _to_json(value: object, arrays: dict[int, str]) -> str:
+    """`arrays` has the text of each tuple or list that was converted already, by its `id`."""
     match value:
         case None:
             return "null"
         case Enum():
-            return _to_json(value.value)
+            return _to_json(value.value, arrays)
         case bool():
             return "true" if value else "false"
         case int() if abs(value) >= _MAX_INT:
@@ -88,10 +94,24 @@ def _to_json(value: object) -> str:
         case UUID():
             return f'"{value}"'
         case tuple() | list():
-            return f"[{','.join(map(_to_json, value))}]"
+            return arrays.get(id(value)) or arrays.setdefault(id(value), _to_array(value, arrays))
         case _:
             raise ValueError(describe_type(value))
 
+
+def _to_array(items: Sequence[object], arrays: dict[int, str]) -> str:
+    texts = []
+    length = 0
+    for item in items:
+        texts.append(_to_json(item, arrays))
+        length += len(texts[-1]) + 1
+        if length > _MAX_EXPANDED:
+            raise KeyTooLarge(f"{describe_type(items)} of more than {_MAX_EXPANDED:,} characters as JSON")
+    return f"[{','.join(texts)}]"
+
+
+_MAX_EXPANDED = 10_000_000
+"""The most characters of a tuple or list. A small one can expand to any size, by containing another many times."""
 
 _MAX_INT = 10**1_000
 """Integers from here on are rejected, well before Python's default limit on converting them to text."""
