@@ -106,7 +106,7 @@ def test_an_invalid_rate_is_refused_with_examples(given: Any) -> None:
         (10, r"rate=10 has no period: write, for example, '10/m'"),
         (0.5, r"rate=0.5 has no period"),
         (math.nan, r"rate=nan has no period"),
-        ("0/s", r"both numbers must be more than 0; to run no jobs, pause their queue"),
+        ("0/s", r"both numbers must be more than 0; to run no jobs, use `rota limits pause`"),
         ("1/0s", r"both numbers must be more than 0"),
         ("1000001/s", r"rate='1000001/s' is too fast: the maximum is one start a microsecond"),
         ("999999999999999/d", r"is too fast"),
@@ -163,7 +163,7 @@ def test_a_concurrency_limit_is_a_whole_number(given: int) -> None:
 
 @pytest.mark.parametrize("given", [0, -1, 2_147_483_648, 10**400])
 def test_a_number_out_of_range_is_refused(given: int) -> None:
-    with pytest.raises(ConfigError, match=r"from 1 to 2147483647 jobs may run at once; to run none, pause their queue"):
+    with pytest.raises(ConfigError, match=r"from 1 to 2147483647 jobs may run at once; to run none, use `rota limits pause`"):
         read_concurrency(given)
 
 

@@ -21,7 +21,10 @@ def time_to_admit(limit: LimitStatus, jobs: int, run_time: Micros | None, now: M
     if isinstance(size, Rate):
         if limit.left is not None:
             after_cooldown = closed + size.span(max(0, jobs - (limit.burst or jobs)))  # a cooldown saves up only the burst
-            return max(after_cooldown, size.span(max(0, jobs - limit.left)))
+            needed = size.span(max(0, jobs - limit.left))
+            if limit.left < 0 and limit.opens_at is not None:  # the debt ends early if the rate was lowered
+                needed = min(needed, limit.opens_at - now + size.span(jobs))
+            return max(after_cooldown, needed)
         return (limit.opens_at or now) - now + size.span(max(0, jobs - 1))
     if run_time is None:
         return None

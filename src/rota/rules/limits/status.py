@@ -91,7 +91,7 @@ def limit_status(
         size = overridden(overridden(declared, override), key_size)
     closed = row.closed_until if row.closed_until is not None and row.closed_until > now else None
     opening: Micros | None = closed or now
-    usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None)
+    usage = Usage(row.running, row.started_at, closed, row.used, row.wanted if row.held else None, unit_span=row.unit_span)
     if size is not None and (declared is not None or row.used is None):  # an override does not show the burst
         opening = opens_at(size, usage, now)
     bucket = size if isinstance(size, Rate) and size.is_bucket else None

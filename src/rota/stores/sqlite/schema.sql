@@ -309,12 +309,17 @@ create table rota_rooms (
     paused_at integer,
     paused_until integer,
     paused_by text,
+    -- The microseconds in which a rate with a burst or costs replenished one unit, at the start that `unit_span_for` names.
+    unit_span real,
+    unit_span_for integer,
     primary key (name, key)
 );
 
 create index rota_rooms_look on rota_rooms (look_at) where look_at is not null;
 
 create index rota_rooms_opens on rota_rooms (opens_at) where opens_at is not null;
+
+create index rota_rooms_closed on rota_rooms (name, closed_until) where closed_until is not null;
 
 create index rota_rooms_paused on rota_rooms (paused_until) where paused_until is not null;
 

@@ -32,20 +32,25 @@ from jsonb_array_elements(:jobs) as entry
 -- Each of the other time columns gets the later of its two values, and `used` comes from the partition with the later start. In
 -- the comparisons, -1 stands for a missing time. Returns how many partitions changed.
 with loaded as (
-    insert into rota_rooms (name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by)
+    insert into rota_rooms (
+        name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by, unit_span, unit_span_for
+    )
     select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
-           (part ->> 5)::double precision, (part ->> 6)::bigint, (part ->> 7)::bigint, part ->> 8
+           (part ->> 5)::double precision, (part ->> 6)::bigint, (part ->> 7)::bigint, part ->> 8,
+           (part ->> 9)::double precision, (part ->> 2)::bigint
     from jsonb_array_elements(:partitions) as part
     order by 1, 2
     on conflict (name, key) do update
-    set used = case when excluded.started_at > coalesce(rota_rooms.started_at, -1) then excluded.used else rota_rooms.used end,
+    set used = case when {imports_later_start} then excluded.used else rota_rooms.used end,
+        unit_span = case when {imports_later_start} then excluded.unit_span else rota_rooms.unit_span end,
+        unit_span_for = case when {imports_later_start} then excluded.unit_span_for else rota_rooms.unit_span_for end,
         started_at = greatest(rota_rooms.started_at, excluded.started_at),
         keep_until = greatest(rota_rooms.keep_until, excluded.keep_until),
         closed_until = greatest(rota_rooms.closed_until, excluded.closed_until),
         paused_at = case when {imports_later_pause} then excluded.paused_at else rota_rooms.paused_at end,
         paused_by = case when {imports_later_pause} then excluded.paused_by else rota_rooms.paused_by end,
         paused_until = greatest(rota_rooms.paused_until, excluded.paused_until)
-    where excluded.started_at > coalesce(rota_rooms.started_at, -1)
+    where {imports_later_start}
        or excluded.keep_until > coalesce(rota_rooms.keep_until, -1)
        or excluded.closed_until > coalesce(rota_rooms.closed_until, -1)
        or {imports_later_pause}

@@ -36,6 +36,7 @@ for number, change in ipairs(changes) do
   end
   if is_refund or granted[number] > 0 then
     status.size, status.started, status.used = size, at, used + granted[number]
+    if not is_refund then status.unit_span = Limits.unit_span(size) end
     Limits.record_start(partition, status)
     -- `Limits.record_start` has cleared `wanted`, but the held job still waits for those units.
     Partitions.set_or_delete(partition, 'wanted', status.wanted)

@@ -8,7 +8,7 @@ if call('HGET', TRANSFER_LOCK, 'id') ~= lock_id then return done(pack(nil)) end
 
 local changed = 0
 for _, entry in ipairs(partitions) do
-  local name, key, started, keep, closed, used, paused_at, paused_until, paused_by = unpack(entry, 1, 9)
+  local name, key, started, keep, closed, used, paused_at, paused_until, paused_by, unit_span = unpack(entry, 1, 10)
   local partition = Partitions.name({name, key})
   local imported = {started = started, keep = keep, closed = closed, paused_until = paused_until}
   local before = call('HMGET', partition_key(partition), 'started', 'keep', 'closed', 'paused_until')
@@ -24,6 +24,7 @@ for _, entry in ipairs(partitions) do
     Partitions.retain(partition, math.max(keep or 0, closed or 0), unpack(updates))
     local has_later_start = updates[1] == 'started'
     if has_later_start then Partitions.set_or_delete(partition, 'used', used) end
+    if has_later_start and unit_span then Partitions.set_unit_span(partition, unit_span, started) end
     local has_later_pause = updates[#updates - 1] == 'paused_until'
     if has_later_pause then
       call('HSET', partition_key(partition), 'paused_at', paused_at, 'paused_by', paused_by)

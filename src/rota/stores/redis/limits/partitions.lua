@@ -1,7 +1,7 @@
 -- flags: read-only
 -- List the partitions after `after`, ordered by name and key: [now, after, limit, only]. Returns each as [partition, running,
--- held, started, keep, closed, used, wanted, paused_at, paused_until, paused_by], where a partition is its limit's name, NUL and
--- its key. If `only` is given, the script lists those partitions instead.
+-- held, started, keep, closed, used, wanted, paused_at, paused_until, paused_by, unit_span], where a partition is its limit's
+-- name, NUL and its key. If `only` is given, the script lists those partitions instead.
 
 local after, limit, only = unpack(input, 2, 4)
 local from = after and '(' .. after or '-'
@@ -10,13 +10,16 @@ for _, partition in ipairs(only or call('ZRANGEBYLEX', PARTITIONS, from, '+', 'L
   local fields = {partition}
   local found = call(
     'HMGET', partition_key(partition),
-    'running', 'held', 'started', 'keep', 'closed', 'used', 'wanted', 'paused_at', 'paused_until', 'paused_by'
+    'running', 'held', 'started', 'keep', 'closed', 'used', 'wanted', 'paused_at', 'paused_until', 'paused_by',
+    'unit_span', 'unit_span_for'
   )
-  local paused_by = table.remove(found)
-  for at, text in ipairs(found) do
-    fields[at + 1] = tonumber(text)
+  local started = found[3]
+  local paused_by, unit_span, unit_span_for = unpack(found, 10, 12)
+  for at = 1, 9 do
+    fields[at + 1] = tonumber(found[at])
   end
   fields[11] = paused_by or nil
-  reply[#reply + 1] = record(unpack(fields, 1, 11))
+  fields[12] = Partitions.last_unit_span(started, unit_span, unit_span_for)
+  reply[#reply + 1] = record(unpack(fields, 1, 12))
 end
 return done(list(reply))

@@ -102,6 +102,7 @@ class PartitionUpdate(Struct, frozen=True, array_like=True, kw_only=True):
     recheck_at: Micros | None
     used: float | None = None
     wanted: int | None
+    unit_span: float | None = None
 
 
 class LockedPartitions(Struct, frozen=True):
@@ -170,11 +171,11 @@ def parse_usage(rows: Sequence[Row]) -> LockedPartitions:
     times = []
     for row in rows:
         name, key, started_at, closed_until, opens_at, recheck_at, taken, running, stale, now, adopted, *rest = row
-        used, wanted, paused_until, size, burst = rest
+        used, wanted, paused_until, size, burst, unit_span = rest
         if running is None:  # the running jobs were not counted, so assume that all `taken` permits belong to running jobs
             running = taken
         key_size = size and read_override(size, burst)
-        usage = Usage(running, started_at, closed_until, used, wanted, key_size, recheck_at, paused_until)
+        usage = Usage(running, started_at, closed_until, used, wanted, key_size, recheck_at, paused_until, unit_span)
         states[Partition(name, key)] = PartitionState(usage, opens_at, bool(adopted))
         if stale is not None and stale != "[]":
             stale_permits.append(stale)

@@ -34,9 +34,13 @@ update rota_jobs set started = :number, at_most_once = :at_most_once where id in
 -- The attempts of these jobs that did not succeed, oldest first.
 select job, {attempt_columns} from rota_attempts where job in :ids order by job, claim
 
+-- fragment: imports_later_start
+-- In `load_partitions`, whether the imported last start is later than the stored one.
+excluded.started_at > coalesce(rota_rooms.started_at, -1)
+
 -- name: dump_partitions
 -- The next partitions that have a last start, a cooldown or a last pause.
-select name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by
+select name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by, {last_unit_span}
 from rota_rooms
 where (name, key) > (:name, :key) and (started_at is not null or closed_until is not null or paused_until is not null)
 order by name, key

@@ -19,23 +19,27 @@ from json_each(:jobs)
 
 -- name: load_partitions
 -- Merge imported limit state. An entry has the fields of `LimitState`. Return how many partitions changed.
-insert into rota_rooms (name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by)
+insert into rota_rooms (
+    name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by, unit_span, unit_span_for
+)
 select json_extract(value, '$[0]'), json_extract(value, '$[1]'), json_extract(value, '$[2]'), json_extract(value, '$[3]'),
        json_extract(value, '$[4]'), json_extract(value, '$[5]'), json_extract(value, '$[6]'), json_extract(value, '$[7]'),
-       json_extract(value, '$[8]')
+       json_extract(value, '$[8]'), json_extract(value, '$[9]'), json_extract(value, '$[2]')
 from json_each(:partitions)
 where true
 on conflict (name, key) do update
 -- Keep the later of each two times, and the `used` that belongs to the later start. `max` is null if either argument is, so
 -- each argument falls back on the other.
-set used = case when excluded.started_at > coalesce(started_at, -1) then excluded.used else used end,
+set used = case when {imports_later_start} then excluded.used else used end,
+    unit_span = case when {imports_later_start} then excluded.unit_span else unit_span end,
+    unit_span_for = case when {imports_later_start} then excluded.unit_span_for else unit_span_for end,
     started_at = max(coalesce(started_at, excluded.started_at), coalesce(excluded.started_at, started_at)),
     keep_until = max(coalesce(keep_until, excluded.keep_until), coalesce(excluded.keep_until, keep_until)),
     closed_until = max(coalesce(closed_until, excluded.closed_until), coalesce(excluded.closed_until, closed_until)),
     paused_at = case when {imports_later_pause} then excluded.paused_at else paused_at end,
     paused_by = case when {imports_later_pause} then excluded.paused_by else paused_by end,
     paused_until = case when {imports_later_pause} then excluded.paused_until else paused_until end
-where excluded.started_at > coalesce(started_at, -1)
+where {imports_later_start}
    or excluded.keep_until > coalesce(keep_until, -1)
    or excluded.closed_until > coalesce(closed_until, -1)
    or {imports_later_pause};

@@ -392,8 +392,10 @@ class Transfers:
     def test_loading_a_partition_again_keeps_the_later_of_each_time(self, store: Store) -> None:
         load_partitions(store, LimitState("mail", "", started_at=NOW, keep_until=NOW + 5, closed_until=None))
         assert load_partitions(store, LimitState("mail", "", started_at=NOW - 1, keep_until=NOW + 4, closed_until=None)) == 0
-        assert load_partitions(store, LimitState("mail", "", NOW - 1, NOW + 6, NOW + 7)) == 1
+        assert load_partitions(store, LimitState("mail", "", NOW - 1, NOW + 6, NOW + 7, unit_span=9)) == 1
         assert store.dump_partitions(after=None, limit=10) == [LimitState("mail", "", NOW, NOW + 6, NOW + 7)]
+        later = LimitState("mail", "", NOW + 1, NOW + 6, NOW + 7, used=3, unit_span=2.5)
+        assert (load_partitions(store, later), store.dump_partitions(after=None, limit=10)) == (1, [later])
 
     def test_a_rate_partition_is_dumped_with_its_last_start(self, store: Store) -> None:
         having(store, "limits")

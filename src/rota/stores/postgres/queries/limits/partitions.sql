@@ -65,7 +65,8 @@ o.part ->> 1
 -- Each entry `o` of `:partitions`, with its row `r`.
 jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
-    select name, key, started_at, closed_until, opens_at, look_at, used, wanted, paused_at, paused_until, paused_by
+    select name, key, started_at, closed_until, opens_at, look_at, used, wanted, paused_at, paused_until, paused_by,
+           unit_span, unit_span_for
     from rota_rooms
     where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
@@ -75,7 +76,8 @@ cross join lateral (
 -- The state of these partitions, each given as [name, key, threshold]. If a partition has more permits than its threshold, its
 -- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
-       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}, {key_burst}
+       p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}, {key_burst},
+       {last_unit_span}
 from {asked_partitions}
 -- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p
@@ -127,12 +129,13 @@ set state = 'held', held_limit = (:held -> (id::text)) ->> 0, held_key = (:held 
 where id in :ids
 
 -- name: update_partitions
--- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted]. A partition that holds no jobs gets
--- no recheck. If an entry has no `started_at`, the stored `started_at` and `used` are kept.
+-- Update partitions: [name, key, started_at, keep_until, opens_at, look_at, used, wanted, unit_span]. A partition that holds no
+-- jobs gets no recheck. If an entry has no `started_at`, the stored `started_at`, `used` and `unit_span` are kept.
 -- Returns each partition, and whether it holds jobs.
-insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted)
+insert into rota_rooms (name, key, started_at, keep_until, opens_at, look_at, used, wanted, unit_span, unit_span_for)
 select part ->> 0, part ->> 1, (part ->> 2)::bigint, (part ->> 3)::bigint, (part ->> 4)::bigint,
-       case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint
+       case when {holds_jobs} then (part ->> 5)::bigint end, (part ->> 6)::double precision, (part ->> 7)::bigint,
+       (part ->> 8)::double precision, (part ->> 2)::bigint
 from jsonb_array_elements(:partitions) as part
 on conflict (name, key) do update
 set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
@@ -140,6 +143,8 @@ set started_at = coalesce(excluded.started_at, rota_rooms.started_at),
     opens_at = excluded.opens_at,
     look_at = excluded.look_at,
     used = case when excluded.started_at is null then rota_rooms.used else excluded.used end,
+    unit_span = case when excluded.started_at is null then rota_rooms.unit_span else excluded.unit_span end,
+    unit_span_for = coalesce(excluded.unit_span_for, rota_rooms.unit_span_for),
     wanted = excluded.wanted
 returning name, key, look_at is not null
 

@@ -72,10 +72,25 @@ function Limits.last_start(size, status, at)
   return status.started
 end
 
+-- Return the time in which a rate with a burst or costs replenishes one unit, and nil for any other rate.
+function Limits.unit_span(size)
+  if size[BURST] > 1 or size[HAS_COSTS] then return size[PERIOD] / size[STARTS] end
+end
+
+-- Return how long after the last start the units beyond the burst stop counting, or nil unless the rate was lowered. See
+-- `_debt_span` in rules/limits/admission.py.
+function Limits.debt_span(size, status)
+  if not status.unit_span or status.unit_span >= size[PERIOD] / size[STARTS] then return nil end
+  return math.ceil((status.used or 1) * status.unit_span)
+end
+
 -- Return how many units of a rate have not been replenished at this time.
 function Limits.units_in_use(size, status, at)
   local started, used = Limits.last_start(size, status, at), status.used or 1
-  if not started or at >= started + Limits.span(size, used) then return 0 end
+  if not started then return 0 end
+  local debt_span = Limits.debt_span(size, status)
+  if debt_span and at >= started + debt_span then used = math.min(used, size[BURST]) end
+  if at >= started + Limits.span(size, used) then return 0 end
   return math.max(0, used - Limits.replenished(size, at - started))
 end
 
@@ -89,10 +104,13 @@ function Limits.available_at(size, status, running, cost)
   if not Limits.last_start(size, status, available) then return available end
   -- A job needs as many free units as it costs, or `status.wanted` units if that is more. It never needs more than a full
   -- bucket. The job may start once at most `spare` units are in use.
-  local needed = math.min(math.max(cost or 1, status.wanted or 0), size[BURST])
-  local spare = size[BURST] - needed
-  local to_replenish = math.max(0, (status.used or 1) - spare)
-  return math.max(available, status.started + Limits.span(size, to_replenish))
+  local needed = math.max(cost or 1, status.wanted or 0)
+  local spare = size[BURST] - math.min(needed, size[BURST])
+  local wait = Limits.span(size, math.max(0, (status.used or 1) - spare))
+  local debt_span = Limits.debt_span(size, status)
+  -- A lowered rate still spaces the starts.
+  if debt_span then wait = math.min(wait, math.max(debt_span, Limits.span(size, needed))) end
+  return math.max(available, status.started + wait)
 end
 
 -- Return the next recheck of a partition whose pause outlasts the usual interval, or else nil. Such a partition needs neither
@@ -211,7 +229,8 @@ function Limits.scaled(span, horizon) return math.floor(horizon * span / HORIZON
 -- could start.
 function Limits.starts_until(size, status, last)
   -- The copy of `status` leaves out `wanted`, so `first` is the first start of a job that costs one unit.
-  local first = Limits.available_at(size, {started = status.started, used = status.used, closed = status.closed})
+  local unreserved = {started = status.started, used = status.used, closed = status.closed, unit_span = status.unit_span}
+  local first = Limits.available_at(size, unreserved)
   if first > last then return 0 end
   if size[BURST] == 1 and not size[HAS_COSTS] then return math.floor((last - first) / size[INTERVAL]) + 1 end
   local units = size[BURST] - Limits.units_in_use(size, status, first) + (last - first) * size[STARTS] / size[PERIOD]
@@ -247,6 +266,7 @@ function Limits.take_start(rates, start)
   for _, status in ipairs(rates) do
     status.used = Limits.units_in_use(status.size, status, start) + status.cost
     status.started = start
+    status.unit_span = Limits.unit_span(status.size)
     status.wanted = nil
     status.taken = true
   end
@@ -258,5 +278,6 @@ function Limits.record_start(partition, status)
   Partitions.retain(partition, keep, 'started', status.started, 'keep', keep)
   -- A missing `used` stands for one unit.
   Partitions.set_or_delete(partition, 'used', status.used ~= 1 and status.used)
+  if status.unit_span then Partitions.set_unit_span(partition, status.unit_span, status.started) end
   if status.size[HAS_COSTS] then Partitions.set_or_delete(partition, 'wanted', nil) end
 end

@@ -8,6 +8,8 @@
 -- - `paused_at`, `paused_until` and `paused_by`: the last pause, which may have ended. Only `closed` holds jobs.
 -- - `used` and `wanted`: a rate's units in use right after the last start, and the cost of a job that the rate holds; see
 --   `rota.rules.limits.admission.Usage`.
+-- - `unit_span` and `unit_span_for`: the time in which the rate replenished one unit, and the start at which it did. A worker of
+--   0.12 stores a start without them, perhaps at another rate.
 --
 -- To *recheck* a partition is to requeue the held jobs for which it has capacity. Each limit has two sorted sets, whose members
 -- are the keys of its partitions. `rechecks_key` has the partitions that hold jobs, by the time of their next recheck.
@@ -168,6 +170,16 @@ function Partitions.set_or_delete(partition, field, value)
   if value then call('HSET', partition_key(partition), field, value) else call('HDEL', partition_key(partition), field) end
 end
 
+function Partitions.set_unit_span(partition, unit_span, started)
+  call('HSET', partition_key(partition), 'unit_span', unit_span, 'unit_span_for', started)
+end
+
+-- Return the `unit_span` of a partition's last start, or nil, given the texts of these three fields.
+function Partitions.last_unit_span(started, unit_span, unit_span_for)
+  if unit_span_for == started then return tonumber(unit_span) end
+  return nil
+end
+
 -- The sizes that were set for single keys. A member is the partition, NUL and the size as text. All members have the score 0,
 -- so they are sorted by limit name and key.
 local KEY_SIZES = base .. ':key_sizes'
@@ -217,12 +229,16 @@ end
 -- Return a partition's current state.
 function Partitions.read(partition)
   local name, key = Partitions.split(partition)
-  local found = call('HMGET', partition_key(partition), 'running', 'held', 'started', 'closed', 'used', 'wanted', 'paused_until')
-  local running, held, started, closed, used, wanted, paused_until = unpack(found, 1, 7)
+  local found = call(
+    'HMGET', partition_key(partition),
+    'running', 'held', 'started', 'closed', 'used', 'wanted', 'paused_until', 'unit_span', 'unit_span_for'
+  )
+  local running, held, started, closed, used, wanted, paused_until, unit_span, unit_span_for = unpack(found, 1, 9)
   held = tonumber(held) or 0
   return {
     name = name, key = key, running = tonumber(running) or 0, held = held, started = tonumber(started),
     closed = tonumber(closed), used = tonumber(used), wanted = tonumber(wanted), paused_until = tonumber(paused_until),
+    unit_span = Partitions.last_unit_span(started, unit_span, unit_span_for),
     recheck_at = held > 0 and tonumber(call('ZSCORE', rechecks_key(name), key)) or nil,
   }
 end
