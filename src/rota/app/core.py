@@ -115,6 +115,9 @@ class Core:
     def declared_queues(self) -> set[str]:
         return {task.options.queue for task in self._app.tasks.values()}
 
+    async def finish_waiting_calls(self) -> None:
+        await self.client.batcher.drain()
+
     async def in_thread(self, call: Callable[[], T], /) -> T:
         """Make a blocking call on behalf of a coroutine."""
         return await self.client.as_caller(call)

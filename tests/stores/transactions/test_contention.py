@@ -135,6 +135,51 @@ def test_the_next_call_of_a_line_starts_over_instead_of_polling_slowly(monkeypat
     assert set(waits) == {0}
 
 
+def test_several_calls_follow_the_one_that_got_the_lock() -> None:
+    async def main() -> None:
+        waiting, together, is_locked = lines.Lines(), asyncio.Barrier(3), True
+
+        async def attempt(n: int, this_try: Try) -> None:
+            nonlocal is_locked
+            is_locked = is_locked and not this_try.again
+            if is_locked:
+                raise Locked("locked")
+            if n:
+                await together.wait()
+
+        await asyncio.wait_for(asyncio.gather(*(waiting.run("s", partial(attempt, n)) for n in range(4))), 20)
+
+    asyncio.run(main())
+
+
+def test_the_wait_for_a_thread_does_not_count_as_a_wait_for_the_lock(monkeypatch: pytest.MonkeyPatch) -> None:
+    now = 0.0
+    monkeypatch.setattr(lines, "monotonic", lambda: now)
+
+    async def attempt(this_try: Try) -> str:
+        nonlocal now
+        if this_try.again:
+            return "stored"
+        now += 60
+        raise Locked("locked", timeout=2)
+
+    assert asyncio.run(lines.Lines().run("s", attempt)) == "stored"
+
+
+def test_closing_the_app_waits_for_the_enqueues_that_wait_for_a_lock(app: Rota, url: str) -> None:
+    task = app.named("t").using(sequence="s")
+
+    async def main() -> None:
+        with psycopg.connect(conninfo_of(url)) as own:
+            task.using(connection=own).enqueue()
+            waiters = [asyncio.ensure_future(task.aenqueue()) for _ in range(20)]
+            await asyncio.to_thread(eventually, app.store._waiting.locked)
+        await app.aclose()
+        assert all(waiter.done() for waiter in waiters)
+
+    asyncio.run(main())
+
+
 def test_a_first_try_gives_its_connection_up_sooner_while_another_call_waits(
     app: Rota, url: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:

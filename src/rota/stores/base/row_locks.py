@@ -51,8 +51,8 @@ class Locked(StoreUnavailable):
 class Try(Struct, frozen=True):
     """One try of a call whose caller repeats it after `Locked`."""
 
-    began: float
-    """The monotonic time at which the caller began to wait."""
+    began: float | None
+    """The monotonic time since which the caller has waited for the lock, or `None` if that wait begins with this try."""
     again: bool
     """Whether the lock is known to be held. Only such a try may wait for long, and only one at a time in a store."""
 

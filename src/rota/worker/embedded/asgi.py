@@ -67,6 +67,7 @@ class Lifespan:
         return serve
 
     async def _close(self) -> None:
+        await self._app._core.finish_waiting_calls()
         with sharing_loop():
             await run_in_thread(partial(copy_context().run, self._app.close), _noop)
 
