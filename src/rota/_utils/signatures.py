@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import lru_cache, partial
 from types import CodeType, FunctionType, MethodType
-from typing import Any
+from typing import Annotated, Any, ForwardRef, Literal, get_args, get_origin
 
 _MAX_WRAPPERS = 20
 
@@ -49,6 +49,14 @@ def return_annotation(function: FunctionType) -> object:
     annotations = read_annotations(function) if sys.version_info >= (3, 14) else function.__annotations__
     annotation = annotations.get("return", inspect.Signature.empty)
     return eval(_compiled(annotation), function.__globals__) if type(annotation) is str else annotation  # noqa: S307
+
+
+def has_forward_reference(annotation: object) -> bool:
+    """Return whether a part of the annotation is a name that is still to be looked up, as in `list["Order"]`."""
+    if isinstance(annotation, str | ForwardRef):
+        return True
+    origin, parts = get_origin(annotation), get_args(annotation)
+    return origin is not Literal and any(map(has_forward_reference, parts[:1] if origin is Annotated else parts))
 
 
 @lru_cache(maxsize=1_000)

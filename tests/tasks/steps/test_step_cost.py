@@ -80,13 +80,14 @@ def test_closures_of_one_definition_keep_their_own_return_types(app):
     assert job.refresh().result() == ["list", "tuple"]
 
 
-def test_a_step_follows_a_class_that_is_defined_or_registered_again(app, monkeypatch):
-    def load() -> "Order":  # noqa: F821
-        return Order(1)  # noqa: F821
+@pytest.mark.parametrize("annotation", ["list[Order]", list["Order"]])  # noqa: F821
+def test_a_step_follows_a_class_that_is_defined_or_registered_again(app, monkeypatch, annotation):
+    def load() -> annotation:
+        return [Order(1)]  # noqa: F821
 
     @app.task(name="order", keep_result=True)
     def order():
-        return current_job().step("load", load).id
+        return current_job().step("load", load)[0].id
 
     def result():
         job = order.enqueue()
