@@ -141,6 +141,7 @@ def test_several_calls_follow_the_one_that_got_the_lock() -> None:
 
         async def attempt(n: int, this_try: Try) -> None:
             nonlocal is_locked
+            await asyncio.sleep(0)
             is_locked = is_locked and not this_try.again
             if is_locked:
                 raise Locked("locked")
@@ -153,14 +154,14 @@ def test_several_calls_follow_the_one_that_got_the_lock() -> None:
 
 
 def test_the_wait_for_a_thread_does_not_count_as_a_wait_for_the_lock(monkeypatch: pytest.MonkeyPatch) -> None:
-    now = 0.0
+    now, tries = 0.0, 0
     monkeypatch.setattr(lines, "monotonic", lambda: now)
 
     async def attempt(this_try: Try) -> str:
-        nonlocal now
-        if this_try.again:
+        nonlocal now, tries
+        now, tries = 60.0, tries + 1
+        if tries == 3:
             return "stored"
-        now += 60
         raise Locked("locked", timeout=2)
 
     assert asyncio.run(lines.Lines().run("s", attempt)) == "stored"
