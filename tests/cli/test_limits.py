@@ -61,6 +61,32 @@ def test_limits_are_listed_with_their_running_jobs(limited: list[Job[Any]], call
     assert lines == [["partner", '"a"', "?", "-", "0", "2", "?", "-"], ["partner", '"b"', "?", "-", "0", "-", "?", "-"]]
 
 
+def test_paused_keys_are_listed_first_and_one_key_alone(limited: list[Job[Any]], call: Call) -> None:
+    call("limits", "pause", "partner", "--key", "z")
+    call("limits", "set", "other", "3", "--key", "b")
+
+    def listed(*options: str) -> list[tuple[str, str]]:
+        return [(each["name"], each["key"]) for each in call.json("limits", *options)["limits"]]
+
+    assert listed("--limit", "1") == [("partner", "z")]
+    assert listed("--key", "b") == [("other", "b"), ("partner", "b")]
+
+
+@pytest.mark.parametrize(
+    ("command", "refusal"),
+    [
+        (["--key", ""], "the key is empty"),
+        (["pause", "partner", "--key", ""], "the key is empty"),
+        (["set", "partner", "1/s", "--key", ""], "the key is empty"),
+        (["--key", "a", "set", "partner", "1/s"], "--key must follow the command"),
+    ],
+)
+def test_an_empty_or_misplaced_key_is_refused(limited: list[Job[Any]], call: Call, command: list[str], refusal: str) -> None:
+    result = call.result("limits", *command)
+    assert result.exit_code != 0
+    assert refusal in result.stderr
+
+
 def test_one_key_gets_its_own_size_also_while_it_is_idle(limited: list[Job[Any]], app_options: list[str], call: Call) -> None:
     assert call("limits", "set", "partner", "2/h", "--key", "a", *app_options) == "set key \"a\" of limit 'partner' to '2/h'\n"
     call("limits", "set", "partner", "3/h", "--key", "42")

@@ -51,7 +51,7 @@ def test_a_key_with_its_own_size_is_listed_beside_ten_busy_ones(memory: Rota) ->
     memory.set_limit("shops", 7, key="quiet")
     page = text(client_of(memory).get("/limits"))
     assert '"quiet" Own size 7' in page
-    assert "The 10 fullest of 13 keys, and 1 more with their own size" in page
+    assert "11 of 13 keys" in page
 
 
 def test_a_confirmation_names_its_store_and_the_switcher_keeps_the_filters(memory: Rota, timed: Rota) -> None:

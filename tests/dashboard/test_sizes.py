@@ -19,6 +19,8 @@ from rota.admin.dependencies.graph import Member, Node
 from rota.dashboard.forecasts import Forecaster
 from rota.dashboard.graph import _box
 from rota.model import State, Waiting
+from rota.rules.limits.partitions import Partition
+from rota.testing.contract.limits.helpers import start_cooldown
 from support.app_helpers import admitted
 from support.apps import Clock
 
@@ -148,17 +150,20 @@ def test_a_wait_for_many_names_counts_those_beyond_twenty(memory: Rota) -> None:
     assert "and 2 more" in text(page)
 
 
-def test_a_limit_lists_its_fullest_keys_and_counts_all(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_a_limit_lists_its_cooling_paused_and_fullest_keys(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.dashboard.views.limits._MAX_PARTITIONS", 2)
     sync = memory.task(name="sync", concurrency=Limit(1, key=lambda shop: shop, name="shops"))(lambda shop: None)
     sync.enqueue_many([(shop,) for shop in "abbccc"])
     admitted(memory, slots=6)
     page = client_of(memory).get("/limits")
-    assert (row_names(html.unescape(page.text)), "The 2 fullest of 3 keys" in text(page)) == (['"c"', '"b"'], True)
+    assert (row_names(html.unescape(page.text)), "2 of 3 keys" in text(page)) == (['"c"', '"b"'], True)
+    start_cooldown(memory.store, [Partition("shops", '"cooling"')], 3_600 * SECOND, memory.store.health().now)
+    memory.pause_limit("shops", key="a")
+    assert row_names(html.unescape(client_of(memory).get("/limits").text)) == ['"cooling"', '"a"', '"c"', '"b"']
 
 
 def test_the_page_of_limits_lists_a_bounded_number_of_idle_keys(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("rota.dashboard.views.limits._MAX_IDLE", 2)
+    monkeypatch.setattr("rota.dashboard.views.limits.MAX_SAMPLED", 2)
     memory.task(name="sync", concurrency=Limit(1, key=lambda shop: shop, name="shops"))(lambda shop: None)
     for shop in "abc":
         memory.set_limit("shops", 2, key=shop)

@@ -50,7 +50,7 @@ EXEMPT = {
     "a ratio or a number of tries": "*_FACTOR *_DIVISOR *_PERCENT *_TRIES _COST_STEP",
     "the most batches, or jobs, after which a call gives up or estimates": """
         MAX_STEPS MAX_RECHECKS _MAX_ROUNDS _MAX_PRUNE_BATCHES _MAX_KEPT_PAGES *MAX_EXAMINED _MAX_SCANNED _MAX_COUNTED
-        MAX_PASSED_ITEMS _OLDEST_SAMPLE _MAX_INDEX_SIZE
+        MAX_PASSED_ITEMS _OLDEST_SAMPLE _MAX_INDEX_SIZE MAX_SAMPLED
     """,
     "chooses between two queries, and the contract has tests for each": "MERGE_FROM",
     "a bound that users see": """

@@ -11,14 +11,16 @@ from typing import NamedTuple
 
 from rota._utils.clock import Micros
 from rota.admin.limits import key_sizes
+from rota.admin.limits.key_sizes import partitions_of
 from rota.admin.limits.shown import hidden_keys
 from rota.admin.queues import pause_end
 from rota.errors import ConfigError
 from rota.model import NEVER, LimitRow
-from rota.rules.limits.key_text import sized_key, spellings
+from rota.rules.limits.key_text import sized_key
 from rota.rules.limits.status import LimitPause, pause_of
 from rota.rules.options import check_name
 from rota.stores.base import Store
+from rota.stores.partitions import sample_partitions
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.values import Redactor
 
@@ -30,7 +32,7 @@ DELAY_HINT = (
 
 
 class Target(NamedTuple):
-    """What an operator wants to pause or resume."""
+    """What an operator wants to pause, resume or resize."""
 
     key: str | None
     subject: str
@@ -53,14 +55,14 @@ def pause(
     by = "" if by in (None, "") else check_name("by", by)
     end = pause_end(store, until, now)
     warning = _check_limit(store, registry, check_name("limit", name), key)
-    store.pause_partitions(_partitions(name, key), None if end is None else min(end, NEVER), by, now)
+    store.pause_partitions(partitions_of(name, key), None if end is None else min(end, NEVER), by, now)
     return warning
 
 
 def resume(store: Store, registry: LimitRegistry | None, name: str, key: str | None, now: Micros | None) -> bool:
     """End a pause and a cooldown, and return whether there was either. Raises `ConfigError`."""
     # The limit is checked only afterwards, because the code may have dropped it or its keys since the pause.
-    if store.resume_partitions(_partitions(check_name("limit", name), key), now):
+    if store.resume_partitions(partitions_of(check_name("limit", name), key), now):
         return True
     _check_limit(store, registry, name, key)
     return False
@@ -68,7 +70,7 @@ def resume(store: Store, registry: LimitRegistry | None, name: str, key: str | N
 
 def current_pause(store: Store, name: str, key: str | None, now: Micros) -> LimitPause | None:
     """Return the pause of a limit or a key, if it has not ended."""
-    return next((pause for row in store.find_partitions(_partitions(name, key)) if (pause := pause_of(row, now))), None)
+    return next((pause for row in store.find_partitions(partitions_of(name, key)) if (pause := pause_of(row, now))), None)
 
 
 def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, name: str, typed: str | None) -> Target:
@@ -76,22 +78,16 @@ def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, 
     check_name("limit", name)
     if typed is None:
         return Target(None, f"limit {name!r}")
-    partitions = [row for row in store.partitions() if row.name == name and row.key]
-    in_use = {sized_key(row.key) for row in partitions}
-    # A key from a listing is already in its stored form, in which a long key is truncated. So it must not be encoded again.
-    is_listed = typed in in_use or (typed.isprintable() and store.find_key_sizes([(name, typed)]))
-    key = sized_key(typed) if is_listed else key_sizes.stored_key(key_sizes.typed_key(typed))
-    own = [row for row in partitions if sized_key(row.key) == key] or [LimitRow(name, key, running=0, held=0)]
+    key = key_sizes.read_key(store, name, typed)
+    stored = store.find_partitions(partitions_of(name, key))
+    own = stored or [LimitRow(name, key, running=0, held=0)]
+    partitions = [row for row in sample_partitions(store, None, name) if row.key]
     hidden = {sized_key(each) for each in hidden_keys(store, registry, redactor, name, [*own, *partitions])}
     if key in hidden:
         return Target(key, f"a key of limit {name!r}", is_secret=True)
+    in_use = {sized_key(row.key) for row in (*stored, *partitions)}
     meant = key_sizes.similar_key(key, in_use - hidden)
     return Target(key, f"key {key} of limit {name!r}", meant and f"no recent job has the key {key}: did you mean {meant}?")
-
-
-def _partitions(name: str, key: str | None) -> list[tuple[str, str]]:
-    """Return the partitions that a key stands for. A whole number has two, because `7` and `"7"` are one customer."""
-    return [(name, "")] if key is None else [(name, each) for each in spellings(key) if sized_key(each) == key]
 
 
 def _check_limit(store: Store, registry: LimitRegistry | None, name: str, key: str | None) -> str | None:
@@ -100,7 +96,7 @@ def _check_limit(store: Store, registry: LimitRegistry | None, name: str, key: s
     if name in declared:
         has_keys = {declared[name].key is not None}
     else:
-        has_keys = {bool(row.key) for row in store.partitions() if row.name == name}
+        has_keys = {bool(row.key) for row in sample_partitions(store, None, name)}
     if not has_keys and declared:
         names = ", ".join(repr(each) for each in sorted(declared))
         raise ConfigError(f"no limit is named {name!r}: the limits of this app are {names}")

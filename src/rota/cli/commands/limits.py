@@ -10,7 +10,16 @@ from rota._utils.clock import Micros
 from rota._utils.durations import format_duration
 from rota._utils.formats import elapsed
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import HOW_TO_DECLARE, change_key_size, list_limits, pauses, set_size
+from rota.admin.limits import (
+    HOW_TO_DECLARE,
+    change_key_size,
+    closed_first,
+    limits_of_key,
+    list_limits,
+    pauses,
+    sample_limits,
+    set_size,
+)
 from rota.admin.limits.shown import shown_limits
 from rota.admin.records import limit_record
 from rota.app import Rota
@@ -22,6 +31,7 @@ from rota.cli.output.secrets import redactor_of, secrets_option
 from rota.cli.output.tables import Cell, Column, name_column, screen_width, write_table
 from rota.cli.params import duration, timestamp
 from rota.rules.limits.status import LimitStatus, burst_phrase
+from rota.stores.partitions import MAX_SAMPLED
 
 COLUMNS = (
     name_column("limit"),
@@ -36,30 +46,41 @@ COLUMNS = (
 
 
 @click.group(invoke_without_command=True, subcommand_metavar="[COMMAND]")
+@click.option("--key", metavar="KEY", help="Only this key, such as a tenant, in every limit.")
 @click.option("--limit", "max_rows", type=click.IntRange(min=1), default=100, show_default=True, help="Maximum number of rows.")
 @json_option
 @secrets_option
 @app_or_url_options
 @click.pass_context
-def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
+def limits(ctx: click.Context, key: str | None, max_rows: int, as_json: bool) -> None:
     """List concurrency and rate limits: each limit's size, its running and held jobs, and whether it has capacity.
 
-    A limit with keys has a row for each key that was used recently or has a size of its own. Sizes declared in task code need
-    --app; with --url, only overrides and current usage are shown.
+    A limit with keys has a row for each key that was used recently or has a size of its own. Paused and cooling keys come
+    first. Beyond 1,000 keys of a limit, the rows come from a sample, which grows with --limit. Sizes declared in task code
+    need --app; with --url, only overrides and current usage are shown.
 
     \b
     Examples:
       rota limits --app shop.tasks:app
+      rota limits --key acme --app shop.tasks:app
       rota limits --url sqlite:///jobs.db --json | jq '.limits[] | select(.held > 0)'
       rota limits set partner 5/s
       rota limits clear partner
       rota limits pause api --key acme
     """
     if ctx.invoked_subcommand is not None:
+        if key is not None:  # without its key, the command would change the whole limit
+            raise click.UsageError(f"--key must follow the command: rota limits {ctx.invoked_subcommand} NAME --key KEY")
         return
     app = open_existing_app(ctx)
-    statuses = app.limits()
-    shown = shown_limits(app.store, app._core.limit_registry, redactor_of(app), statuses[:max_rows])
+    store, registry = app._core.admin_store, app._core.limit_registry
+    if key is None:
+        size = max(MAX_SAMPLED, 2 * (max_rows + 1))  # a paused number has two partitions, and one row
+        statuses, is_sampled = sample_limits(store, registry, app.now(), size)
+    else:
+        statuses, is_sampled = limits_of_key(store, registry, app.now(), key), False
+    statuses = closed_first(statuses)
+    shown = shown_limits(store, registry, redactor_of(app), statuses[:max_rows])
     setters = overrides_by(app.store, shown)
     if as_json:
         records = [
@@ -68,7 +89,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
         write_json({"limits": records, "more": max(0, len(statuses) - max_rows)})
         return
     if not statuses:
-        echo("no limits")
+        echo("no limits" if key is None else "no limit has this key")
         return
     now = current_time(app)
     write_table(COLUMNS, [limit_cells(limit, now) for limit in shown])
@@ -79,7 +100,7 @@ def limits(ctx: click.Context, max_rows: int, as_json: bool) -> None:
     if any(limit.size is None for limit in shown):
         echo(styled("? is defined in task code: pass --app to see it", dim=True))
     if len(statuses) > max_rows:
-        echo(styled(f"{len(statuses) - max_rows} more: raise --limit", dim=True))
+        echo(styled(f"{len(statuses) - max_rows}{'+' if is_sampled else ''} more: raise --limit, or pass --key", dim=True))
 
 
 @limits.command("set", short_help="Override a limit until it is cleared.")
@@ -261,6 +282,6 @@ def _availability(limit: LimitStatus, now: Micros) -> Cell | str:
 
 
 def _limit_field(app: Rota, name: str, field: str) -> str | None:
-    statuses = list_limits(app.store, app._core.limit_registry, app.now())
+    statuses = list_limits(app.store, app._core.limit_registry, app.now(), stored=[])
     value: str | None = next((getattr(limit, field) for limit in statuses if limit.name == name), None)
     return value

@@ -12,7 +12,7 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import SECOND
 from rota.admin import limit_jobs
 from rota.admin.audit import limit_subject, overrides_by
-from rota.admin.limits import change_key_size, list_limits, pauses, set_size
+from rota.admin.limits import change_key_size, closed_first, limits_of_key, list_limits, pauses, sample_limits, set_size
 from rota.admin.limits.shown import hidden_keys
 from rota.codec.values import brief
 from rota.dashboard import forms, states
@@ -22,21 +22,22 @@ from rota.dashboard.page import Page, Subject
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
 from rota.rules.limits.sizes import Size, own_burst
-from rota.rules.limits.status import LimitStatus, burst_phrase
+from rota.rules.limits.status import LimitStatus, burst_phrase, is_closed
+from rota.stores.partitions import MAX_SAMPLED
 from rota.stores.previews import previews
 
 _MAX_PARTITIONS = 10
 """The most partitions that are listed for one limit. A keyed limit can have one for each customer."""
+_MAX_CLOSED = 50
+"""The most paused or cooling partitions that are listed before those."""
 _MAX_SIZED = 50
-"""The most further partitions that are listed for one limit, because their keys are paused or have sizes of their own."""
-_MAX_IDLE = 1_000
-"""The most sizes of keys that are read besides those in use."""
+"""The most partitions that are listed after those, because their keys have sizes of their own."""
 
 
 def index(page: Page, problem: str | None = None) -> Response:
     """Show the limits. With a `problem`, the submitted override form is shown again."""
     listed_at = page.now  # before the pauses are read
-    statuses = list_limits(page.store, page.app._core.limit_registry, page.app.now(), idle=_MAX_IDLE)
+    statuses, is_sampled = sample_limits(page.store, page.app._core.limit_registry, page.app.now(), MAX_SAMPLED)
     limits = [list(partitions) for _, partitions in groupby(statuses, lambda limit: limit.name)]
     declared = {} if page.app._core.limit_registry is None else page.app._core.limit_registry.declared()
     values = page.request.args
@@ -46,6 +47,9 @@ def index(page: Page, problem: str | None = None) -> Response:
     if name:
         partitions = [each for each in statuses if each.name == name]
         key, is_hidden = _chosen_key(page, name, partitions)
+        if is_sampled and key and all(each.key != key for each in partitions):
+            found = limits_of_key(page.store, page.app._core.limit_registry, page.app.now(), key)
+            partitions += [each for each in found if (each.name, each.key) == (name, key)]
         listed = {name: _listed(partitions, key)}
         hidden = {name: _hidden(page, name, [each for _, each in listed[name] if each.key != key])}
         if is_hidden:
@@ -68,7 +72,7 @@ def index(page: Page, problem: str | None = None) -> Response:
             if each[0].name in listed
         },
         listed_at=listed_at,
-        most=_MAX_PARTITIONS,
+        is_sampled=is_sampled,
         burst_phrase=burst_phrase,
         name=name,
         key=key,
@@ -92,8 +96,11 @@ def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[s
     values = page.request.args
 
     def is_hidden(key: str) -> bool:
-        own = next((each for each in partitions if each.key == key), LimitRow(name, key, running=0, held=0))
-        return key in _hidden(page, name, [own, *partitions[:_MAX_PARTITIONS]])
+        own: Sequence[LimitStatus | LimitRow] = [each for each in partitions if each.key == key]
+        if not own and partitions and key and "\0" not in key:  # the partitions may be a sample
+            own = page.store.find_partitions([(name, key)])
+        own = own or [LimitRow(name, key, running=0, held=0)]
+        return key in _hidden(page, name, [*own, *partitions[:_MAX_PARTITIONS]])
 
     if "rank" not in values and not is_hidden(key := values.get("key", "")):  # a guess of a secret must not be confirmed
         return key, False
@@ -106,11 +113,14 @@ def _hidden(page: Page, name: str, partitions: Sequence[LimitStatus | LimitRow])
 
 
 def _listed(partitions: list[LimitStatus], key: str | None) -> list[tuple[int, LimitStatus]]:
-    """Return the partition of `key`, or else the fullest, the paused and those with their own size, each with its rank."""
-    ranked = list(enumerate(partitions))
-    chosen = [(rank, each) for rank, each in ranked if each.key == key]
-    sized = [(rank, each) for rank, each in ranked[_MAX_PARTITIONS:] if each.key_size or each.pause]
-    return chosen or ranked[:_MAX_PARTITIONS] + sized[:_MAX_SIZED]
+    """Return the partition of `key`, or else the paused and cooling, the fullest and those with their own size, with ranks."""
+    ranks = {each.key: rank for rank, each in enumerate(partitions)}
+    if key in ranks:
+        return [(ranks[key], partitions[ranks[key]])]
+    closed = closed_first(filter(is_closed, partitions))[:_MAX_CLOSED]
+    others = [each for each in partitions if not is_closed(each)]
+    sized = [each for each in others[_MAX_PARTITIONS:] if each.key_size][:_MAX_SIZED]
+    return [(ranks[each.key], each) for each in (*closed, *others[:_MAX_PARTITIONS], *sized)]
 
 
 def _stored_size(page: Page, name: str, key: str | None) -> Size | None:

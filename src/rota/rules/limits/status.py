@@ -69,6 +69,11 @@ class LimitStatus(Struct, frozen=True):
     """The own burst of the size that was set for this key, if any."""
 
 
+def is_closed(status: LimitStatus) -> bool:
+    """Return whether a partition is paused or cooling down."""
+    return status.pause is not None or status.closed_until is not None
+
+
 def limit_status(
     row: LimitRow,
     tasks: list[str],

@@ -41,6 +41,14 @@ class SearchOperations(Protocol):
         estimate once more than 10,000 jobs are overdue.
         """
 
+    def sample_counts(self, now: Micros | None = None) -> list[UnfinishedCount] | None:
+        """Return `unfinished_counts` with `limit_waits` applied, from a sample of the partitions that hold jobs.
+
+        Returns `None` unless those two calls would be costly. `jobs` is exact. For held jobs, `oldest` may be too late and
+        `paused` is an estimate.
+        """
+        return None
+
     @abstractmethod
     def finished_counts(self) -> list[Count]:
         """Count finished jobs by queue, task and state, reading a bounded number of them. `oldest` is approximate."""

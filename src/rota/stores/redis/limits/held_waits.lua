@@ -1,16 +1,16 @@
 -- flags: read-only
--- Read the held jobs of up to `limit` partitions after `after`: [now, after, limit]. Returns [waits, last]. A wait is [queue,
--- task, the number of paused jobs, when the longest wait began]. `last` is the last partition read, or nil if none follows.
+-- Read the held jobs of these partitions: [now, partitions]. Returns for each queue and task [queue, task, the number of jobs,
+-- the number of paused jobs, when the longest wait began, whether the last of its partitions is paused].
 
-local after, limit = unpack(input, 2, 3)
-local partitions = call('ZRANGEBYLEX', PARTITIONS, after and '(' .. after or '-', '+', 'LIMIT', 0, limit)
-local paused, since = {}, {} -- both by queue, NUL and task
+local partitions = input[2]
+local held, paused, since, ends_paused = {}, {}, {}, {} -- all by queue, NUL and task
 for _, partition in ipairs(partitions) do
   local fields, waitlist_names = Handover.read(partition)
   local paused_until = fields.paused_until or 0
   for _, name in ipairs(waitlist_names) do
     local group = name:sub(1, -#partition - 2)
     paused[group], since[group] = paused[group] or 0, since[group] or now
+    held[group], ends_paused[group] = (held[group] or 0) + fields[group], paused_until > now
     if paused_until > now then
       paused[group] = paused[group] + fields[group]
     else
@@ -24,6 +24,6 @@ end
 local waits = {}
 for group, total in pairs(paused) do
   local queue, task = group:match('^([^%z]*)%z(.*)$')
-  waits[#waits + 1] = {queue, task, total, since[group]}
+  waits[#waits + 1] = {queue, task, held[group], total, since[group], ends_paused[group]}
 end
-return done(record(waits, #partitions == limit and partitions[limit] or nil))
+return done(pack(waits))

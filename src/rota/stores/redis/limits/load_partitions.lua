@@ -30,6 +30,7 @@ for _, entry in ipairs(partitions) do
       call('HSET', partition_key(partition), 'paused_at', paused_at, 'paused_by', paused_by)
       call('ZADD', PARTITION_PAUSES, paused_until, partition)
     end
+    if closed and closed > (paused_until or 0) then call('ZADD', PARTITION_COOLDOWNS, 'GT', closed, partition) end
     changed = changed + 1
   end
 end

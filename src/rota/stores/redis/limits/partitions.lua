@@ -1,12 +1,12 @@
 -- flags: read-only
--- List the partitions after `after`, ordered by name and key: [now, after, limit, only]. Returns each as [partition, running,
--- held, started, keep, closed, used, wanted, paused_at, paused_until, paused_by, unit_span], where a partition is its limit's
--- name, NUL and its key. If `only` is given, the script lists those partitions instead.
+-- List the partitions between `after` and `before`, ordered by name and key: [now, after, limit, only, before]. Returns each as
+-- [partition, running, held, started, keep, closed, used, wanted, paused_at, paused_until, paused_by, unit_span], where a
+-- partition is its limit's name, NUL and its key. If `only` is given, the script lists those partitions instead.
 
-local after, limit, only = unpack(input, 2, 4)
-local from = after and '(' .. after or '-'
+local after, limit, only, before = unpack(input, 2, 5)
+local from, to = after and '(' .. after or '-', before and '(' .. before or '+'
 local reply = {}
-for _, partition in ipairs(only or call('ZRANGEBYLEX', PARTITIONS, from, '+', 'LIMIT', 0, limit)) do
+for _, partition in ipairs(only or call('ZRANGEBYLEX', PARTITIONS, from, to, 'LIMIT', 0, limit)) do
   local fields = {partition}
   local found = call(
     'HMGET', partition_key(partition),

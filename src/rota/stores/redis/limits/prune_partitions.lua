@@ -14,6 +14,9 @@ for _, partition in ipairs(partitions) do
     call('ZREM', PARTITION_PAUSES, partition)
   end
 end
+for _, partition in ipairs(call('ZRANGEBYSCORE', PARTITION_COOLDOWNS, '-inf', now, 'LIMIT', 0, limit)) do
+  call('ZREM', PARTITION_COOLDOWNS, partition)
+end
 for _, name in ipairs(call('SMEMBERS', HOLDING_LIMITS)) do
   if Partitions.clock_was_set_back(name) then Partitions.recheck_limit(name) end
 end

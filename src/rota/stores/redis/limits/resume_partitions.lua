@@ -9,6 +9,7 @@ for _, permit in ipairs(partitions) do
   if status.closed and status.closed > now then
     was_closed = true
     call('HDEL', partition_key(partition), 'closed')
+    call('ZREM', PARTITION_COOLDOWNS, partition)
     call('ZREM', available_key(status.name), status.key)
     if status.paused_until and status.paused_until > now then
       call('HSET', partition_key(partition), 'paused_until', now)

@@ -14,10 +14,12 @@ from msgspec import msgpack
 from rota._utils.clock import Micros
 from rota.model import State
 from rota.model.queries import MAX_ERROR_LENGTH, FailedJob, Partial
+from rota.stores.partitions import MAX_SAMPLED
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
 from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id
-from rota.stores.redis.search.reads import index_pages
+from rota.stores.redis.search import stats
+from rota.stores.redis.search.reads import held_pages, index_pages
 
 _MAX_EXAMINED = 50_000
 """`_retrying_of` examines at most this many scheduled jobs, and at most this many queued or held jobs."""
@@ -42,7 +44,12 @@ class RedisFailures(RedisFeature):
 
     def retrying(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` retrying jobs. The result is a `Partial` if some waiting jobs were not examined."""
-        jobs, is_whole = _retrying(self._ready(), most=max(limit, MAX_PER_SCRIPT), queue=None)
+        client = self._ready()
+        # Each key of a limit has held waitlists of its own, so there may be very many.
+        names = stats.names(client, "held", MAX_SAMPLED + 1)
+        due = chain(index_pages(client, [State.QUEUED], None), held_pages(client, names))
+        jobs, is_whole = _retrying(client, max(limit, MAX_PER_SCRIPT), due)
+        is_whole = is_whole and len(names) <= MAX_SAMPLED
         return jobs[:limit] if is_whole else Partial(jobs[:limit])
 
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
@@ -67,23 +74,22 @@ def _retrying_of(client: Client, tasks: Sequence[str], queue: str | None, each: 
     """Return up to `each` retrying jobs of every task. The result is a `Partial` if some waiting jobs were not examined."""
     # The script must test the queue too, because the index of scheduled jobs covers all queues.
     selection = (dict.fromkeys(tasks, True), queue)
-    jobs, is_whole = _retrying(client, _MAX_EXAMINED, queue, *selection)
+    jobs, is_whole = _retrying(client, _MAX_EXAMINED, index_pages(client, [State.QUEUED, State.HELD], queue), *selection)
     kept = list(_within(jobs, Counter(), each))
     return kept if is_whole else Partial(kept)
 
 
-def _retrying(client: Client, most: int, queue: str | None, *selection: object) -> tuple[list[FailedJob], bool]:
+def _retrying(client: Client, most: int, due: Iterable[list[str]], *selection: object) -> tuple[list[FailedJob], bool]:
     """Return the retrying jobs, and whether every waiting job was examined.
 
-    This examines the first `most` scheduled jobs of all queues, and the first `most` queued or held jobs of `queue` (`None`: of
-    all queues). `selection` restricts which of those jobs are returned. It is either empty, or the arguments `tasks` and
-    `queue` of `retrying.lua`.
+    This examines the first `most` scheduled jobs of all queues, and the first `most` of `due`, which has pages of the ids of
+    queued and held jobs. `selection` restricts which of those jobs are returned. It is either empty, or the arguments `tasks`
+    and `queue` of `retrying.lua`.
     """
     ids: set[str] = set()
     is_whole = True
-    for states in ([State.SCHEDULED], [State.QUEUED, State.HELD]):
-        indexed = chain.from_iterable(index_pages(client, states, queue))
-        first_ids = list(islice(indexed, most + 1))
+    for pages in (index_pages(client, [State.SCHEDULED], None), due):
+        first_ids = list(islice(chain.from_iterable(pages), most + 1))
         ids.update(first_ids[:most])
         if len(first_ids) > most:
             is_whole = False

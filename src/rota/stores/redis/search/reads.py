@@ -7,7 +7,7 @@ the other way, and starts above `before`.
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec import msgpack
 
@@ -177,19 +177,36 @@ def index_pages(client: Client, states: Iterable[State], queue: str | None) -> I
                 running = client.send(b"HKEYS", client.key(f"running:{worker}"))
                 assert isinstance(running, list)
                 yield [id.decode() for id in running]
-            continue
-        for key in _index_keys(client, state, queue):
-            ids, score = _index_page(client.run("index_page", key, None, None, _INDEX_PAGE))
+        elif state is State.HELD:
+            yield from held_pages(client, _waitlist_names(client, state, queue))
+        elif state is State.QUEUED:
+            yield from _waitlist_pages(client, state, _waitlist_names(client, state, queue))
+        else:
+            yield from _pages(client, f"finished:{state.value}" if state in FINAL else "scheduled")
+
+
+def held_pages(client: Client, names: Iterable[str]) -> Iterator[list[str]]:
+    """Yield pages of the ids in these held waitlists. Most are short, so one call tries to read many."""
+    for batch in batched(names):
+        ids = _ids(client.run("held_ids", batch, _INDEX_PAGE))
+        if len(ids) < _INDEX_PAGE:
             yield ids
-            while len(ids) == _INDEX_PAGE:
-                ids, score = _index_page(client.run("index_page", key, score, ids[-1], _INDEX_PAGE))
-                yield ids
+        else:
+            yield from _waitlist_pages(client, State.HELD, batch)
 
 
-def _index_keys(client: Client, state: State, queue: str | None) -> list[str]:
-    if state in FINAL:
-        return [f"finished:{state.value}"]
-    if state is State.SCHEDULED:
-        return ["scheduled"]
-    names = [name for name in stats.names(client, state.value) if queue in (None, name.partition("\0")[0])]
-    return [key for _, key in stats.waitlists(client, state.value, names)]
+def _waitlist_pages(client: Client, state: State, names: Sequence[str]) -> Iterator[list[str]]:
+    for _, key in stats.waitlists(client, state.value, names):
+        yield from _pages(client, key)
+
+
+def _pages(client: Client, key: str) -> Iterator[list[str]]:
+    ids, score = _index_page(client.run("index_page", key, None, None, _INDEX_PAGE))
+    yield ids
+    while len(ids) == _INDEX_PAGE:
+        ids, score = _index_page(client.run("index_page", key, score, ids[-1], _INDEX_PAGE))
+        yield ids
+
+
+def _waitlist_names(client: Client, state: State, queue: str | None) -> list[str]:
+    return [name for name in stats.names(client, state.value) if queue in (None, name.partition("\0")[0])]

@@ -94,8 +94,8 @@ def waitlists(client: Client, kind: str, names: Sequence[str]) -> Iterator[tuple
             yield from ((name, f"{kind}:{priority}:{name}") for priority in priorities)
 
 
-def names(client: Client, kind: str) -> list[str]:
-    """Return the sorted members of the Redis set `kind`.
+def names(client: Client, kind: str, limit: int | None = None) -> list[str]:
+    """Return the sorted members of the Redis set `kind`, or any `limit` of them.
 
     The sets "queued" and "held" have the names of waitlists, and "version_groups" has the names of version groups.
     """
@@ -106,8 +106,14 @@ def names(client: Client, kind: str) -> list[str]:
         assert isinstance(reply, list)
         cursor = reply[0]
         found.update(reply[1])
-        if cursor == b"0":
-            return sorted(name.decode() for name in found)
+        if cursor == b"0" or (limit is not None and len(found) >= limit):
+            return sorted(name.decode() for name in found)[:limit]
+
+
+def count_names(client: Client, kind: str) -> int:
+    count = client.send(b"SCARD", client.key(kind))
+    assert isinstance(count, int)
+    return count
 
 
 def counters(client: Client, now: Micros | None = None) -> tuple[dict[Group, int], Micros]:

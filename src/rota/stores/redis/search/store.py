@@ -11,11 +11,14 @@ from rota._utils.clock import Micros
 from rota.model import FINAL, Count, Filter, JobRow, State, Throughput, Unfinished
 from rota.model.context_facts import OWNER
 from rota.model.queries import ScanStep, TextFilter, UnfinishedCount
+from rota.stores.partitions import MAX_SAMPLED
 from rota.stores.redis.client import MAX_PER_SCRIPT, Client, batched
+from rota.stores.redis.limits.waits import has_pauses, queued_waits, sample_held_counts
 from rota.stores.redis.records import canonical_id, compact_id
 from rota.stores.redis.search import find, reads, stats
 from rota.stores.redis.search.failing import RedisFailures
 from rota.stores.redis.search.stats import Group, RunningGroup, counters, first_dues, running, with_oldest
+from rota.stores.shared.counts import with_limit_waits
 
 _failure_times = msgpack.Decoder(list[tuple[str, int]]).decode
 _error_types = msgpack.Decoder(list[tuple[str, str]]).decode
@@ -68,15 +71,18 @@ class RedisSearch(RedisFailures):
     def unfinished_counts(self, now: Micros | None = None) -> list[UnfinishedCount]:
         client = self._ready()
         stored, now = counters(client, now)
-        groups = {group: jobs for group, jobs in stored.items() if group.state not in FINAL}
-        scheduled = {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}
-        overdue = _count_overdue(client, scheduled, now)
-        return [
-            UnfinishedCount(
-                each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state]
-            )
-            for each in with_oldest(client, groups, now, _MAX_COUNTED)
-        ]
+        return _unfinished_counts(client, {group: jobs for group, jobs in stored.items() if group.state not in FINAL}, now)
+
+    def sample_counts(self, now: Micros | None = None) -> list[UnfinishedCount] | None:
+        client = self._ready()
+        if stats.count_names(client, "held") <= MAX_SAMPLED:
+            return None
+        stored, now = counters(client, now)
+        held = {group: jobs for group, jobs in stored.items() if group.state is State.HELD}
+        others = {group: jobs for group, jobs in stored.items() if group.state not in FINAL and group not in held}
+        waits = queued_waits(client, now) if has_pauses(client) else []
+        counts = with_limit_waits(_unfinished_counts(client, others, now), waits)
+        return counts + sample_held_counts(client, held, MAX_SAMPLED // 2, now)
 
     def finished_counts(self) -> list[Count]:
         client = self._ready()
@@ -115,6 +121,15 @@ class RedisSearch(RedisFailures):
         client = self._ready()
         replies = (client.run("error_types", batch) for batch in batched(map(compact_id, ids)))
         return {canonical_id(id): kind for reply in replies for id, kind in _error_types(reply)}
+
+
+def _unfinished_counts(client: Client, groups: Mapping[Group, int], now: Micros) -> list[UnfinishedCount]:
+    scheduled = {group: jobs for group, jobs in groups.items() if group.state is State.SCHEDULED}
+    overdue = _count_overdue(client, scheduled, now)
+    return [
+        UnfinishedCount(each.queue, each.task, each.state, each.jobs, each.oldest, overdue[each.queue, each.task, each.state])
+        for each in with_oldest(client, groups, now, _MAX_COUNTED)
+    ]
 
 
 def _count_overdue(client: Client, scheduled: Mapping[Group, int], now: Micros) -> Counter[tuple[str, str, State]]:

@@ -137,3 +137,17 @@ class LimitPauses:
         admit_all(store, worker, _ONE, later)
         store.pause_partitions([_A], until=None, by="", now=later)
         assert store.limit_waits(later) == [LimitWait("default", "mail", State.HELD, paused=2, since=NOW)]
+
+    def test_a_sample_has_every_limit_and_its_cooling_paused_and_holding_partitions(self, store: Store) -> None:
+        store.pause_partitions([(_API, f'"{key}"') for key in "bcdef"] + [("other", "")], until=None, by="", now=NOW)
+        store.pause_partitions([(_API, '"y"')], until=NOW + _HOUR, by="", now=NOW)
+        start_cooldown(store, [Partition(_API, '"z"')], _HOUR, NOW)
+        _enqueue(store, "a", "a", "b", "c", "d")
+        admit_all(store, join_worker(store), _ONE)
+        assert {(row.name, row.key) for row in store.sample_partitions(2, now=NOW)} >= {
+            (_API, '"y"'), (_API, '"z"'), ("other", "")
+        }  # fmt: skip
+        assert store.sample_partitions(2, "other", NOW) == [limit_row(store, "other")]
+        holding = store.sample_holding_partitions(1)
+        assert _A in holding
+        assert len(holding) > 1

@@ -29,6 +29,9 @@ local MAX_FAR_RECHECKS = 100 -- the most rechecks of one limit that `Partitions.
 -- The partitions that have had a pause, by the end of their last one. A member may outlive its partition until pruning.
 local PARTITION_PAUSES = base .. ':room_pauses'
 
+-- The partitions that have had a cooldown, by its end. Only listings read it. A member may remain until pruning.
+local PARTITION_COOLDOWNS = base .. ':room_cooldowns'
+
 -- Return the string that identifies the partition of a permit. A permit is [limit name, key].
 function Partitions.name(permit) return permit[1] .. '\0' .. permit[2] end
 
