@@ -1,7 +1,7 @@
 """The mistakes of a FastAPI request that would lose a schedule or a transaction."""
 
 import sqlite3
-from contextlib import closing
+from contextlib import closing, nullcontext
 
 import pytest
 from fastapi import Depends, FastAPI
@@ -33,7 +33,7 @@ def test_the_middleware_chain_can_still_be_followed_inside_the_lifespan():
 
 
 @pytest.mark.parametrize("is_async", [False, True])
-def test_only_an_async_dependency_gives_a_route_its_transaction(tmp_path, caplog, is_async):
+def test_only_an_async_dependency_gives_a_route_its_transaction(tmp_path, is_async):
     def transaction():
         with app.within(db):
             yield
@@ -47,6 +47,7 @@ def test_only_an_async_dependency_gives_a_route_its_transaction(tmp_path, caplog
         app.migrate()
         web = FastAPI()
         web.post("/", dependencies=[Depends(atransaction if is_async else transaction)])(lambda: app.send("ship").id)
-        TestClient(web).post("/")
+        with nullcontext() if is_async else pytest.raises(ConfigError, match="in an async dependency"):
+            TestClient(web).post("/")
         db.rollback()
-        assert (len(app.jobs()), "in an async dependency" in caplog.text) == ((0, False) if is_async else (1, True))
+        assert app.jobs() == []
