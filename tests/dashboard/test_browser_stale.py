@@ -8,7 +8,7 @@ import pytest
 from playwright.sync_api import expect
 
 from dashboard.test_browser import click, reports, served, usable
-from rota import current_job
+from rota import Limit, current_job
 from support.app_helpers import states
 
 pytestmark = pytest.mark.slow
@@ -97,3 +97,47 @@ def test_selected_jobs_that_have_succeeded_since_are_left_out(visits, memory, cl
         click(ada, "Retry 1 job")
         reports(ada, "Retried 1 job.")
     assert states(repaired, other) == ["succeeded", "queued"]
+
+
+def test_the_timeline_shows_that_a_job_has_succeeded_twice(page, memory):
+    job = memory.task(name="mail")(lambda: None).enqueue()
+    memory.drain()
+    with served(memory) as url:
+        page.goto(f"{url}/jobs/{job.id}")
+        click(page, "Retry", "link")
+        click(page, "Retry 1 job")
+        reports(page, "Retried 1 job.")
+        memory.drain()
+        expect(page.locator("#timeline li.succeeded")).to_have_count(2)
+        usable(page)
+
+
+def test_the_forms_on_a_keys_page_check_another_key_and_return_to_that_page(visits, memory):
+    memory.task(name="send", concurrency=Limit(2, name="mail", key=lambda to: to))(lambda to: None)
+    memory.set_limits("mail", {"acme": 3, "bakery": 4})
+    memory.pause_limit("mail", key="bakery")
+    page = visits.page()
+
+    def set_size(size):
+        page.get_by_role("button", name="Size of one key").click()
+        page.get_by_role("textbox", name="Key", exact=True).fill("bakery")
+        page.get_by_role("textbox", name="Its size").fill(size)
+        click(page, "Save size")
+
+    with served(memory, refresh=3_600) as url:
+        page.goto(own := f"{url}/limits?name=mail&key=%22acme%22")
+        set_size("5")
+        reports(page, "5")
+        expect(page).to_have_url(own)
+        memory.set_limit("mail", 9, key="bakery")
+        set_size("6")
+        refused(page, "is set to 9")
+        page.goto(own)
+        page.get_by_role("button", name="Pause one key").click()
+        page.get_by_role("textbox", name="Key to pause").fill("bakery")
+        page.get_by_role("combobox").select_option("300")
+        page.get_by_role("button", name="Pause key", exact=True).click()
+        refused(page, "until it is resumed")
+        click(page, "Pause anyway")
+        reports(page, "no running or held job has the key")
+        expect(page).to_have_url(own)

@@ -5,13 +5,14 @@ A state has only what matters to a change. It has no secret, because a short one
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from hashlib import sha256
 
 from rota._utils.clock import Micros
 from rota.admin.schedules import Schedule
 from rota.model import JobRow, PauseRow, Transition, WorkerRow
 from rota.rules.limits.key_text import sized_key
-from rota.rules.limits.status import LimitPause, burst_phrase
+from rota.rules.limits.status import LimitPause, LimitStatus, burst_phrase
 from rota.tasks.redaction.jobs import JobSecrets
 
 
@@ -40,6 +41,12 @@ def pause(row: PauseRow | LimitPause) -> str:
 def size(text: str | None, burst: int | None, key: str | None = None) -> str:
     """The override of a limit, or the own size of a key that is not secret."""
     return _digest(text and (text + burst_phrase(burst), key and sized_key(key)))
+
+
+def key_sizes(partitions: Iterable[LimitStatus]) -> str:
+    """The own sizes of all these keys of a limit. The keys, which may be secret, only give the order."""
+    ordered = sorted(partitions, key=lambda each: each.key)
+    return _digest([(each.key_size, each.key_burst) for each in ordered if each.key_size])
 
 
 def field(text: str) -> str:

@@ -129,3 +129,18 @@ def test_a_key_that_is_too_large_when_it_is_expanded_is_refused(clocked):
         clocked.pause_limit("api", key=key)
     with pytest.raises(ConfigError, match="fair is a tuple of more than"):
         clocked.task(name="plain")(lambda: None).using(fair=key)
+
+
+@pytest.mark.parametrize("is_paused", [True, False])
+def test_a_job_that_awaits_its_retry_and_its_sequence_name_their_closed_key(clocked: Rota, is_paused: bool) -> None:
+    @clocked.task(name="call", rate=Limit("9/s", key=lambda tenant: tenant, name="api"))
+    def call(tenant: str) -> None:
+        raise Retry(after=60, limit=not is_paused)
+
+    head = call.using(sequence="s").enqueue("acme")
+    behind = clocked.task(name="mail")(lambda: None).using(sequence="s").enqueue()
+    clocked.drain()
+    if is_paused:
+        clocked.pause_limit("api", key="acme")
+    for job in (head, behind):
+        assert ("Key \"acme\" of limit 'api' has been paused" if is_paused else "requested a cooldown") in str(job.explain())

@@ -38,7 +38,7 @@ class Target(NamedTuple):
     subject: str
     """The words for it in messages and in the audit log. They have no secret."""
     warning: str | None = None
-    """Set if the key looks like a misspelling."""
+    """Set if no job is known to have the key."""
     is_secret: bool = False
 
 
@@ -86,8 +86,12 @@ def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, 
     if key in hidden:
         return Target(key, f"a key of limit {name!r}", is_secret=True)
     in_use = {sized_key(row.key) for row in (*stored, *partitions)}
-    meant = key_sizes.similar_key(key, in_use - hidden)
-    return Target(key, f"key {key} of limit {name!r}", meant and f"no recent job has the key {key}: did you mean {meant}?")
+    warning = None
+    if meant := key_sizes.similar_key(key, in_use - hidden):
+        warning = f"no recent job has the key {key}: did you mean {meant}?"
+    elif not any(row.running or row.held or row.started_at for row in stored):
+        warning = f"no running or held job has the key {key}: check that the limit's key function returns it"
+    return Target(key, f"key {key} of limit {name!r}", warning)
 
 
 def _check_limit(store: Store, registry: LimitRegistry | None, name: str, key: str | None) -> str | None:

@@ -19,10 +19,12 @@ from rota.dashboard import forms, states
 from rota.dashboard.actions import pause_subject, refusal
 from rota.dashboard.formats import duration
 from rota.dashboard.page import Page, Subject
+from rota.dashboard.urls import local_url
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
+from rota.rules.limits.key_text import sized_key
 from rota.rules.limits.sizes import Size, own_burst
-from rota.rules.limits.status import LimitStatus, burst_phrase, is_closed
+from rota.rules.limits.status import LimitPause, LimitStatus, burst_phrase, is_closed
 from rota.stores.partitions import MAX_SAMPLED
 from rota.stores.previews import previews
 
@@ -71,11 +73,13 @@ def index(page: Page, problem: str | None = None) -> Response:
             for each in limits
             if each[0].name in listed
         },
+        shown_pauses={limit: [states.pause(each.pause) for _, each in rows if each.pause] for limit, rows in listed.items()},
         listed_at=listed_at,
         is_sampled=is_sampled,
         burst_phrase=burst_phrase,
         name=name,
         key=key,
+        origin={"name": name, "key": None if name and key in hidden[name] else key},
         jobs=jobs,
         problem=problem,
         live=problem is None,
@@ -83,12 +87,11 @@ def index(page: Page, problem: str | None = None) -> Response:
     )
 
 
-def _key_sizes(partitions: list[LimitStatus], rows: list[tuple[int, LimitStatus]], hidden: set[str]) -> list[str] | None:
-    """Return the states for the form in which a key is typed, or `None` if the page does not show the size of every key."""
+def _key_sizes(partitions: list[LimitStatus], rows: list[tuple[int, LimitStatus]], hidden: set[str]) -> list[str]:
+    """Return the states for the form in which a key is typed. One state stands for the keys that have no row."""
     shown = [each for _, each in rows if each.key_size and each.key not in hidden]
-    if len(shown) < sum(bool(each.key_size) for each in partitions):
-        return None
-    return [states.size(None, None), *(states.size(each.key_size, each.key_burst, each.key) for each in shown)]
+    own = [states.size(each.key_size, each.key_burst, each.key) for each in shown]
+    return [states.size(None, None), *own, states.key_sizes(partitions)]
 
 
 def _chosen_key(page: Page, name: str, partitions: list[LimitStatus]) -> tuple[str, bool]:
@@ -148,7 +151,15 @@ def current_size(page: Page) -> list[Subject]:
     size = _stored_size(page, name, target.key)
     text = "is not overridden" if size is None else f"is set to {size}{burst_phrase(own_burst(size))}"
     state = states.size(None if size is None else str(size), own_burst(size), None if target.is_secret else target.key)
+    if state not in page.seen and target.key is not None and _is_among_unchanged_sizes(page, name, target.key):
+        return []
     return [Subject(state, f"The size of {target.subject} {text}.")]
+
+
+def _is_among_unchanged_sizes(page: Page, name: str, key: str) -> bool:
+    statuses, _ = sample_limits(page.store, page.app._core.limit_registry, page.app.now(), MAX_SAMPLED)
+    partitions = [each for each in statuses if each.name == name]
+    return states.key_sizes(partitions) in page.seen and any(sized_key(each.key) == key for each in partitions)
 
 
 def override(page: Page) -> Response:
@@ -166,8 +177,8 @@ def override(page: Page) -> Response:
     done = f"cleared the override of limit {name!r}" if size is None else f"set limit {name!r} to {size!r}{burst_phrase(burst)}"
     page.audit("override", done, subject=limit_subject(name), value=None if stored is None else str(stored))
     if warning:
-        return page.redirect("limits", f"Stored the override, but {warning}.", succeeded=False)
-    return page.redirect("limits", f"{done[0].upper()}{done[1:]}.")
+        return page.redirect(_origin(page), f"Stored the override, but {warning}.", succeeded=False)
+    return page.redirect(_origin(page), f"{done[0].upper()}{done[1:]}.")
 
 
 def _burst(text: str) -> int | None:
@@ -184,16 +195,25 @@ def _override_key(page: Page, name: str, size: str | None, key: str, burst: int 
         page.audit("override", done)
     message = f"{done[0].upper()}{done[1:]}" if done else "That key has no size of its own"
     message += f"{', but' if done else ', and'} {warning}" if warning else "."
-    return page.redirect("limits", message, succeeded=bool(done and not warning))
+    return page.redirect(_origin(page), message, succeeded=bool(done and not warning))
 
 
 def current_pause(page: Page) -> list[Subject]:
     name = page.request.form["name"]
     target = _target(page, name)
     pause = pauses.current_pause(page.store, name, target.key, page.now)
+    if pause is None:
+        return []
     # A form in which the key is typed cannot list the pauses of all keys, so it carries the time of its page.
-    listed_at = forms.integer(page.request.form, "listed") or 0
-    return [] if pause is None or pause.at < listed_at else [pause_subject(target.subject, pause)]
+    is_new = pause.at >= (forms.integer(page.request.form, "listed") or 0)
+    return [pause_subject(target.subject, pause)] if is_new or _would_shorten(page, pause) else []
+
+
+def _would_shorten(page: Page, pause: LimitPause) -> bool:
+    seconds = forms.integer(page.request.form, "seconds")
+    if seconds is None or not page.path.endswith("/pause"):
+        return False
+    return pause.until is None or page.now + seconds * SECOND < pause.until
 
 
 def pause(page: Page) -> Response:
@@ -204,17 +224,22 @@ def pause(page: Page) -> Response:
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused {target.subject}{length}")
     if warning := warning or target.warning:
-        return page.redirect("limits", f"Paused {target.subject}{length}, but {warning}", succeeded=False)
-    return page.redirect("limits", f"Paused {target.subject}{length}. Running jobs continue.")
+        return page.redirect(_origin(page), f"Paused {target.subject}{length}, but {warning}", succeeded=False)
+    return page.redirect(_origin(page), f"Paused {target.subject}{length}. Running jobs continue.")
 
 
 def resume(page: Page) -> Response:
     name, registry = page.request.form["name"], page.app._core.limit_registry
     target = _target(page, name)
     if not pauses.resume(page.store, registry, name, target.key, page.app.now()):
-        return page.redirect("limits", f"There was no pause or cooldown of {target.subject}.", succeeded=False)
+        return page.redirect(_origin(page), f"There was no pause or cooldown of {target.subject}.", succeeded=False)
     page.audit("resume", f"resumed {target.subject}")
-    return page.redirect("limits", f"Resumed {target.subject}. {pauses.DELAY_HINT.capitalize()}.")
+    return page.redirect(_origin(page), f"Resumed {target.subject}. {pauses.DELAY_HINT.capitalize()}.")
+
+
+def _origin(page: Page) -> str:
+    """Return the page on which the form was, which the query of its action names."""
+    return local_url("limits", name=page.request.args.get("name"), key=page.request.args.get("key"))
 
 
 def _target(page: Page, name: str) -> pauses.Target:

@@ -59,7 +59,10 @@ class Explanation(Struct, frozen=True):
     """When the job became or becomes due. While it waits for other jobs, the earliest time at which it may start."""
     sentences: list[str]
     room: LimitStatus | None = None
-    """The limit partition that holds the job or, for a queued job, a full partition that would hold it."""
+    """The limit partition that holds the job or, for a queued job, a full partition that would hold it.
+
+    For a scheduled job, a paused or cooling partition of that job or of the first job of its sequence.
+    """
     holders: list[str] = []
     """The ids of the jobs running in that partition, as far as this app can identify them."""
     ahead: int | None = None
@@ -189,7 +192,8 @@ def _sentences(
     paused = "" if pause is None else _paused(pause, now)
     match job.state:
         case State.SCHEDULED:
-            return [_due(job, now), _last_attempt(job), paused, _unserved(job, now, workers)]
+            closed = [] if limit is None else _limit_sentences(job, now, limit, holders, is_next=True)
+            return [_due(job, now), _last_attempt(job), paused, *closed, _unserved(job, now, workers)]
         case State.QUEUED:
             unserved = _unserved(job, now, workers)
             full = _limit_sentences(job, now, limit, holders, is_next=True) if limit is not None and limit.full else []
