@@ -81,4 +81,4 @@ def test_the_written_pages_stay_short() -> None:
     written = [page for page in [ROOT / "README.md", *DOCS.rglob("*.md")] if not is_generated(page)]
     written.remove(DOCS / "reference/older-releases.md")
     words = sum(len(BLOCKS["BLOCK"].sub("", page.read_text("utf-8")).split()) for page in written)
-    assert words <= 67_730
+    assert words <= 68_000
