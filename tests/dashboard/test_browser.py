@@ -19,6 +19,7 @@ from rota.cli.demo.sample_history import write_sample_history
 from rota.dashboard import Access, Dashboard
 from rota.dashboard.server import serving
 from rota.dashboard.views import bulk
+from rota.testing import Clock
 from support import redis_servers
 from support.app_helpers import states
 from support.orders import Orders
@@ -202,6 +203,21 @@ def test_queues_limits_and_schedules_are_changed_with_and_without_javascript(
     click(page, "Delete")
     click(page, "Delete schedule")
     reports(page, "Deleted schedule")
+
+
+def test_another_zone_gives_a_schedule_no_run_in_the_past(page: Page) -> None:
+    with Rota("memory://", clock=Clock(datetime(2030, 1, 8, 12, 29, tzinfo=UTC))) as app, served(app, refresh=3_600) as url:
+        app.task(name="digest")(lambda: None)
+        page.goto(f"{url}/schedules/edit?task=digest")
+        page.get_by_label("interval").first.fill("19 13 * * *")
+        page.get_by_label("Start", exact=True).fill("2030-01-08")
+        click(page, "Save schedule")
+        click(page, "Edit", "link")
+        page.get_by_label("Time zone").first.fill("Europe/Berlin")
+        click(page, "Save schedule")
+        expect(page.locator("#next-runs tr").first).to_contain_text("2030-01-09 13:19")
+        app.drain()
+        assert app.jobs() == []
 
 
 def test_refresh_keeps_the_selection_the_scroll_position_and_typed_text(page: Page, shop: Shop, url: str) -> None:

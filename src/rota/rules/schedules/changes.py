@@ -109,7 +109,14 @@ class ScheduleForm(Struct, frozen=True, kw_only=True):
 
 
 def save(
-    timing: Timing, job: NewJob, declared: Timing | None, found: ScheduleRecords, now: Micros, *, inherit: Container[str] = ()
+    timing: Timing,
+    job: NewJob,
+    declared: Timing | None,
+    found: ScheduleRecords,
+    now: Micros,
+    *,
+    inherit: Container[str] = (),
+    may_start_late: bool = True,
 ) -> ScheduleRecords:
     """Create or replace the stored schedule. The same timing keeps the next run, and a pause stays."""
     _check_not_declared("saved", job.task, timing.name, declared, found, now)
@@ -117,7 +124,7 @@ def save(
         new = StoredSchedule(new_schedule(job.task, timing, "", now), job, timing.catch_up)
         return replace(found, stored=inheriting(new, inherit))
     restarts = differs(timing, old.state) or clock_was_corrected(old.state, now)
-    state = retimed(old.state, timing, "", now) if restarts else old.state
+    state = retimed(old.state, timing, "", now, may_start_late=may_start_late) if restarts else old.state
     return replace(found, stored=inheriting(replace(old, state=state, job=job, catch_up=timing.catch_up), inherit))
 
 
@@ -134,13 +141,13 @@ def add(
 def edit(
     task: str, name: str, form: ScheduleForm, declared: Timing | None, found: ScheduleRecords, now: Micros
 ) -> ScheduleRecords:
-    """Change the given fields of a stored schedule, and keep the others."""
+    """Change the given fields of a stored schedule, and keep the others. A new timing has no run in the past."""
     _check_not_declared("edited", task, name, declared, found, now)
     if (old := found.stored) is None:
         raise ConfigError(f"task {task} has no stored schedule named {brief(name)}: list the schedules with `rota schedules`")
     timing = form.timing(name, old)
     _check_end(timing, old.state, now)
-    return save(timing, form.job(old.job), declared, found, now, inherit=form.inherited(inherited(old)))
+    return save(timing, form.job(old.job), declared, found, now, inherit=form.inherited(inherited(old)), may_start_late=False)
 
 
 def delete(task: str, name: str, declared: Timing | None, found: ScheduleRecords, now: Micros) -> ScheduleRecords:
