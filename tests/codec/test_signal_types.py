@@ -9,6 +9,7 @@ from datetime import datetime
 from decimal import Decimal
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple, NotRequired, TypedDict
+from uuid import UUID
 
 import msgspec
 import pydantic
@@ -94,6 +95,10 @@ EXACT: list[Any] = [
     Literal["yes", 2],
     Colour,
     Annotated[int, msgspec.Meta(gt=1)],
+    Annotated[str, msgspec.Meta(pattern="^y")],
+    Annotated[list[int], msgspec.Meta(min_length=1)],
+    Path,
+    Aliased,
 ]
 EXACT += [list[int], Sequence[int], tuple[int, str], dict[str, bool], Approval, Tree, Yes, Model, list[Model]]
 OTHERS: list[Any] = [
@@ -102,8 +107,6 @@ OTHERS: list[Any] = [
     Yes | No,
     Pair,
     AnyColour,
-    Path,
-    Aliased,
     Wrapping,
     Coercing,
     Approval | Model,
@@ -126,6 +129,41 @@ def test_a_type_description_accepts_every_value_that_the_decoder_accepts(kind: A
             assert kind not in EXACT or described.mismatch(value), value
         else:
             assert described.mismatch(value, is_strict=False) is None, value
+
+
+class Stars(enum.IntEnum):
+    ONE = 1
+
+
+@pytest.mark.parametrize(
+    ("kind", "rule", "config", "right", "wrong"),
+    [
+        (int, {"le": 5}, {}, '"5"', "6"),
+        (str, {}, {}, '"7"', "7"),
+        (str, {"max_length": 1}, {}, '"7"', "7"),
+        (int, {}, {"strict": True}, "5", '"5"'),
+        (str, {"pattern": "^a$", "max_length": 1}, {"str_strip_whitespace": True}, '" a "', '"b"'),
+        (str, {"pattern": "(?!a)b"}, {"regex_engine": "python-re", "str_max_length": 1}, '"b"', '"bb"'),
+        (Decimal, {"gt": Decimal("0.5"), "decimal_places": 1}, {}, "0.6", '"0.5"'),
+        (datetime, {"gt": datetime.fromisoformat("2030-01-01")}, {}, '"2030-01-02"', '"2029-01-01"'),
+        (pydantic.AwareDatetime, {}, {}, '"2030-01-02T00:00Z"', '"2030-01-02T00:00"'),
+        (UUID, {}, {}, f'"{UUID(int=1)}"', '"1"'),
+        (list[int], {"min_length": 1}, {}, "[1]", "[]"),
+        (Colour, {}, {}, '"yes"', '"no"'),
+        (Stars, {}, {}, '"1"', "2"),
+        (Literal[1, "a"], {}, {}, "1", "2"),
+    ],
+    ids=str,
+)
+def test_a_description_has_the_rules_of_a_model(kind: Any, rule: Any, config: Any, right: str, wrong: str) -> None:
+    model = pydantic.create_model("Ruled", __config__=config, field=(kind, pydantic.Field(alias="ok", **rule)))
+    described = read_type(describe_type(model))
+    assert described is not None
+    for value in (f'{{"ok":{right}}}', f'{{"field":{right}}}'):
+        value_decoder(model, "it")(value)
+        assert described.mismatch(value) is None
+    for value in (f'{{"ok":{wrong}}}', "{}"):
+        assert described.mismatch(value), value
 
 
 def test_a_description_outlines_the_json_and_locates_a_mismatch() -> None:

@@ -1,9 +1,11 @@
-"""An incident in Chromium: a forgotten approval is found within two clicks of the overview, and then sent."""
+"""Signals in Chromium: a wrong value is corrected, and a forgotten approval is found within two clicks of the overview."""
 
 from __future__ import annotations
 
 import os
+from pathlib import Path
 
+import pydantic
 import pytest
 from playwright.sync_api import expect
 
@@ -12,6 +14,36 @@ from rota import Rota, current_job
 from support.app_helpers import states
 
 pytestmark = pytest.mark.slow
+
+
+class Review(pydantic.BaseModel):
+    stars: int = pydantic.Field(le=5)
+    reviewer: str = pydantic.Field(alias="by")
+    report: Path
+
+
+def test_a_signal_that_breaks_the_rules_of_its_model_is_refused_and_corrected(page, memory):
+    job = memory.task(name="ask", keep_result=True)(
+        lambda: current_job().receive("review", Review).model_dump(mode="json")
+    ).enqueue()
+    memory.drain()
+    with served(memory, refresh=3_600) as url:
+        page.goto(f"{url}/jobs/{job.id}")
+        click(page, "Send the signal review")
+        page.get_by_label("stars int").fill("9")
+        page.get_by_label("report str").fill("7")
+        click(page, "Send signal")
+        problem = page.locator("form").get_by_role("alert")
+        expect(problem).to_contain_text("the required field reviewer is empty")
+        page.get_by_role("textbox", name="reviewer str", exact=True).fill("Ada")
+        click(page, "Send signal")
+        expect(problem).to_contain_text("value.stars: Input should be less than or equal to 5")
+        usable(page)
+        page.get_by_label("stars int").fill("5")
+        click(page, "Send signal")
+        reports(page, "Sent the signal 'review'.")
+    memory.drain()
+    assert job.result() == {"stars": 5, "reviewer": "Ada", "report": "7"}
 
 
 def test_a_forgotten_approval_is_found_and_sent(page, clock):

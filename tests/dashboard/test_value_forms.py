@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 from decimal import Decimal
 from enum import IntEnum
+from pathlib import Path
 from typing import Literal
 
 import pytest
@@ -41,14 +42,14 @@ def hidden(response):
         (bool, ["true", "false"], {"value": "false"}, False),
         (bool, ["true", "false"], {"value": "True"}, True),
         (Literal["ship", "hold"] | None, ['"hold"', '"ship"', "null"], {"value": '"ship"'}, "ship"),
-        (str, [], {"text": 'a "b"'}, 'a "b"'),
-        (str, [], {"text": "a\r\nb"}, "a\nb"),
-        (Review, [], {"value.approved": "true", "text.by": "7", "cell:int?.stars": "", "optional.note": ""}, Review(True, "7")),
+        (str, [], {"arg-value": 'a "b"'}, 'a "b"'),
+        (str, [], {"arg-value": "a\r\nb"}, "a\nb"),
+        (Review, [], {"arg-approved": "true", "arg-by": "7", "arg-stars": "", "arg-note": ""}, Review(True, "7")),
         (Level, ["1", "2"], {"value": "2"}, Level.HIGH),
-        (str | None, [], {"cell:None|str": "by hand"}, "by hand"),
-        (str | None, [], {"cell:None|str": ""}, None),
-        (datetime, [], {"cell:datetime": "2027-01-05 12:00"}, datetime.fromisoformat("2027-01-05T12:00")),
-        (list[int], [], {"value": "[1]"}, [1]),
+        (str | None, [], {"arg-value": "by hand"}, "by hand"),
+        (str | None, [], {"arg-value": "null"}, None),
+        (datetime, [], {"arg-value": "2027-01-05 12:00"}, datetime.fromisoformat("2027-01-05T12:00")),
+        (list[int], [], {"arg-value": "[1]"}, [1]),
     ],
 )
 @pytest.mark.parametrize(("method", "path"), [("receive", "/jobs/signal"), ("receive_next", "/jobs/post")])
@@ -75,10 +76,16 @@ def test_the_form_has_the_awaited_name_and_type(memory, kind, buttons, entered, 
         (Decimal, "1E+5", Decimal("1E+5")),
         (datetime, "2030-01-31 14:30", datetime.fromisoformat("2030-01-31T14:30")),
         (timedelta, "90s", timedelta(seconds=90)),
-        (Decimal, "NaN", "is not a number"),
-        (Decimal, "1,250", "may mark decimals or thousands: write it like 1234.5"),
-        (int, "1.000", "is ambiguous"),
-        (int, "", "required field value is empty"),
+        (int | str, "7", 7),
+        (int | str, '"7"', "7"),
+        (str | None, "null", None),
+        (str, '""', ""),
+        (Path, "7", Path("7")),
+        (Decimal, "NaN", ValueError("is not a number")),
+        (Decimal, "1,250", ValueError("may mark decimals or thousands: write it like 1234.5")),
+        (int, "1.000", ValueError("is ambiguous")),
+        (int, "", ValueError("required field value is empty")),
+        (str | None, "", ValueError("required field value is empty")),
     ],
 )
 def test_the_enqueue_and_signal_forms_read_a_value_alike(memory, kind, typed, expected):
@@ -93,14 +100,13 @@ def test_the_enqueue_and_signal_forms_read_a_value_alike(memory, kind, typed, ex
     job = memory.task(name="ask")(lambda: take(current_job().receive("answer", kind))).enqueue()
     memory.drain()
     form = client.get(f"/jobs/signal?id={job.id}")
-    [field] = [name for name, _ in controls(form, "input") if name.startswith("cell:")]
     replies = [
-        post(client, "/jobs/signal", hidden(form) | {field: typed}),
+        post(client, "/jobs/signal", hidden(form) | {"arg-value": typed}),
         post(client, "/jobs/new", {"task": "take", "arg-value": typed}),
     ]
     memory.drain()
-    if isinstance(expected, str):
-        assert (got, [expected in text(each) for each in replies]) == ([], [True, True])
+    if isinstance(expected, ValueError):
+        assert (got, [str(expected) in text(each) for each in replies]) == ([], [True, True])
     else:
         assert repr(got) == repr([expected, expected])
 
@@ -109,8 +115,19 @@ def test_an_empty_required_field_of_a_class_is_named(memory):
     job = memory.task(name="ask")(lambda: current_job().receive("answer", Review)).enqueue()
     client = client_of(memory)
     memory.drain()
-    form = hidden(client.get(f"/jobs/signal?id={job.id}")) | {"value.approved": "", "text.by": "ada"}
+    form = hidden(client.get(f"/jobs/signal?id={job.id}")) | {"arg-approved": "", "arg-by": "ada"}
     assert "required field approved is empty" in text(post(client, "/jobs/signal", form))
+
+
+def test_a_message_is_read_by_its_type_although_another_is_ahead_of_it(memory):
+    job = memory.task(name="ask", keep_result=True)(
+        lambda: [current_job().receive_next("code", str) for _ in range(2)]
+    ).enqueue()
+    memory.drain()
+    job.post("code", "6")
+    post(client_of(memory), "/jobs/post", {"id": job.id, "name": "code", "arg-value": "7"})
+    memory.drain()
+    assert job.result() == ["6", "7"]
 
 
 def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):
@@ -119,7 +136,7 @@ def test_an_enum_shows_its_names_and_a_wrong_date_shows_the_format(memory):
     level, moment = ask.enqueue(False), ask.enqueue(True)
     memory.drain()
     assert "LOW HIGH" in text(client.get(f"/jobs/signal?id={level.id}"))
-    refused = post(client, "/jobs/signal", {"id": moment.id, "name": "answer", "cell:datetime": "soon"})
+    refused = post(client, "/jobs/signal", {"id": moment.id, "name": "answer", "arg-value": "soon"})
     assert "is not a date: write it like 2030-01-31 14:30." in text(refused)
 
 

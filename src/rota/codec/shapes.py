@@ -12,8 +12,9 @@ from collections.abc import Callable, Iterator
 from contextlib import suppress
 from decimal import Decimal
 from enum import Enum, Flag
-from functools import cache
+from functools import lru_cache, partial
 from operator import attrgetter
+from pathlib import PurePath
 from typing import Annotated, Any, NamedTuple, get_origin
 from uuid import UUID
 
@@ -37,13 +38,16 @@ class Shape(Struct, frozen=True, omit_defaults=True):
     """The JSON that a type accepts. Descriptions are stored, so a `kind` that this release does not know accepts anything."""
 
     kind: str = "any"
-    """A key of `SCALARS`, or `enum`, `union`, `array`, `tuple`, `map` or `object`. A `reference` is never stored."""
+    """One of `SCALARS` or `_LAX`, or `enum`, `union`, `array`, `tuple`, `map` or `object`. A `reference` is never stored."""
     label: str = ""
     """The name to show for a type that is not checked, or for the class of an object whose keys are all known."""
     parts: list[Shape] = []
     """The members of a union, the items of a tuple, the type of the values in an array or a map, or a reference's target."""
     fields: dict[str, Shape] = {}
     optional: list[str] = []
+    """The fields whose own names may be missing."""
+    required_aliases: dict[str, list[str]] = {}
+    """For each of those that has no default, the keys that can take the place of its name."""
     closed: bool = False
     """Whether the type itself refuses other keys than its `fields`."""
     values: list[Any] = []
@@ -51,9 +55,12 @@ class Shape(Struct, frozen=True, omit_defaults=True):
     names: list[str] = []
     """The names of an enum's `values` unless those are all strings, the tags of a union's parts, or an object's aliases."""
     limits: dict[str, Any] = {}
-    """The arguments of a scalar's `msgspec.Meta`."""
+    """The arguments of a scalar's or an array's `msgspec.Meta`. With `lax`, the constraints of a core schema."""
     lax: bool = False
     """Whether Pydantic reads the scalar, which converts values such as "1"."""
+
+    def is_required(self, field: str) -> bool:
+        return field not in self.optional or field in self.required_aliases
 
 
 class Mismatch(NamedTuple):
@@ -93,8 +100,22 @@ SCALARS: dict[str, Any] = {
     "UUID": UUID,
     "Decimal": Decimal,
 }
-_LIMITS = ("gt", "ge", "lt", "le", "min_length", "max_length", "tz")
-_LAX = ("bool", "int", "float", "str", "datetime", "date", "time", "timedelta")
+_LENGTHS = ("min_length", "max_length")
+_RULES = ("gt", "ge", "lt", "le", "multiple_of", "pattern", *_LENGTHS)
+_LIMITS = (*_RULES, "tz")
+_CONSTRAINTS = (
+    *_RULES,
+    "strict",
+    "strip_whitespace",
+    "coerce_numbers_to_str",
+    "allow_inf_nan",
+    "max_digits",
+    "decimal_places",
+    "tz_constraint",
+    "version",
+)
+_LAX = ("bool", "int", "float", "str", "datetime", "date", "time", "timedelta", "decimal", "uuid")
+"""The scalars of Pydantic's core schemas."""
 
 
 class Describer:
@@ -114,7 +135,7 @@ class Describer:
             case Native():
                 return self._native(info.type_info(converter.kind), depth)
             case Pydantic():
-                shape = self._pydantic(converter.adapter.core_schema, depth)
+                shape = self._pydantic(converter.adapter.core_schema, depth, {})
                 return Shape(label=name) if shape.kind == "any" else shape
             case Reference():
                 return self._once(converter, depth, lambda: self.describe(converter.target, depth))
@@ -166,6 +187,8 @@ class Describer:
                 return Shape("enum", values=sorted(kind.values, key=repr))
             case info.EnumType():
                 return _enum(kind.cls)
+            case info.ListType() | info.VarTupleType():  # the length of a set is that without its duplicates
+                return Shape("array", parts=[self._native(kind.item_type, depth - 1)], limits=_limits(kind))
             case info.CollectionType():
                 return Shape("array", parts=[self._native(kind.item_type, depth - 1)])
             case info.TupleType():
@@ -174,10 +197,12 @@ class Describer:
                 return Shape("map", parts=[self._native(kind.value_type, depth - 1)])
             case info.StructType() | info.DataclassType() | info.TypedDictType() | info.NamedTupleType():
                 return self._once(kind.cls, depth, lambda: self._record(kind, depth))
+            case info.CustomType() if isinstance(kind.cls, type) and issubclass(kind.cls, PurePath):
+                return Shape("str", kind.cls.__name__)
         name = type(kind).__name__.removesuffix("Type").lower()
         if (scalar := next((each for each in SCALARS if each.lower() == name), None)) is None:
             return Shape(label=getattr(getattr(kind, "cls", None), "__name__", ""))
-        return Shape(scalar, limits={key: limit for key in _LIMITS if (limit := getattr(kind, key, None)) is not None})
+        return Shape(scalar, limits=_limits(kind))
 
     def _record(self, kind: Any, depth: float) -> Shape:
         fields = {field.encode_name: self._native(field.type, depth - 1) for field in kind.fields}
@@ -192,38 +217,53 @@ class Describer:
         name = _label(get_origin(kind.cls) or kind.cls)
         return Shape("object", name, fields=fields, optional=optional, closed=getattr(kind, "forbid_unknown_fields", False))
 
-    def _pydantic(self, schema: Any, depth: float) -> Shape:
-        """Describe a core schema. A validator that runs before or around a part may accept anything in its place."""
+    def _pydantic(self, schema: Any, depth: float, config: Any) -> Shape:
+        """Describe a core schema. A validator that runs before or around a part may accept anything in its place.
+
+        `config` has the settings of the enclosing class.
+        """
         if self._exhausted(depth) or schema.get("custom_init") or "on_error" in schema:
             return Shape()
         if "ref" in schema:
             self._definitions[schema["ref"]] = schema
+        describe = partial(self._pydantic, config=schema.get("config", config))
         match schema:
             case {"type": "definitions"}:
                 self._definitions |= {each["ref"]: each for each in schema["definitions"]}
-                return self._pydantic(schema["schema"], depth)
+                return describe(schema["schema"], depth)
             case {"schema_ref": ref} if ref in self._definitions:
-                return self._once(ref, depth, lambda: self._pydantic(self._definitions[ref], depth))
+                return self._once(ref, depth, lambda: describe(self._definitions[ref], depth))
             case {"schema": {"type": "model-fields" | "dataclass-args"} as inner, "cls": _} | ({"type": "typed-dict"} as inner):
                 return self._model(schema, inner, depth)
-            case {"type": "model" | "default" | "function-after", "schema": inner} | {"json_schema": inner}:
-                return self._pydantic(inner, depth)
+            case (
+                {"type": "model" | "default" | "function-after", "schema": inner}
+                | {"json_schema": inner}
+                | {"lax_schema": inner}
+            ):
+                return describe(inner, depth)
             case {"type": "nullable"}:
-                return Shape("union", parts=[self._pydantic(schema["schema"], depth), Shape("None")])
+                return Shape("union", parts=[describe(schema["schema"], depth), Shape("None")])
             case {"choices": choices}:
                 members = choices.values() if isinstance(choices, dict) else choices
-                parts = [self._pydantic(each[0] if isinstance(each, tuple) else each, depth) for each in members]
+                parts = [describe(each[0] if isinstance(each, tuple) else each, depth) for each in members]
                 return Shape("union", parts=parts)
             case {"items_schema": dict(item)} | {"items_schema": [item], "variadic_item_index": 0}:
-                return Shape("array", parts=[self._pydantic(item, depth - 1)])
+                limits = {key: schema[key] for key in _LENGTHS if key in schema and schema["type"] in ("list", "tuple")}
+                return Shape("array", parts=[describe(item, depth - 1)], limits=limits)
             case {"items_schema": items} if "variadic_item_index" not in schema:
-                return Shape("tuple", parts=[self._pydantic(each, depth - 1) for each in items])
+                return Shape("tuple", parts=[describe(each, depth - 1) for each in items])
             case {"values_schema": item}:
-                return Shape("map", parts=[self._pydantic(item, depth - 1)])
-            case {"type": "literal"} if all(isinstance(each, str) for each in schema["expected"]):
-                return Shape("enum", values=sorted(schema["expected"]))
+                return Shape("map", parts=[describe(item, depth - 1)])
+            case {"type": "literal"} if all(isinstance(each, str | int) for each in schema["expected"]):
+                return Shape("enum", values=sorted(schema["expected"], key=str))
+            case {"type": "enum"} if all(isinstance(each.value, str) for each in schema["members"]):
+                return _enum(schema["cls"])
+            case {"type": "enum", "sub_type": "int"}:
+                return Shape("int", values=_enum(schema["cls"]).values, lax=True)
+            case {"type": "str"} if _constraints(schema, config) == {"coerce_numbers_to_str": False}:
+                return Shape("str")
             case {"type": name} if name in _LAX:
-                return Shape(name, lax=True)
+                return Shape(name, limits=_constraints(schema, config), lax=True)
         return Shape()
 
     def _model(self, schema: Any, inner: Any, depth: float) -> Shape:
@@ -231,19 +271,52 @@ class Describer:
         config = schema.get("config", {})
         declared = inner["fields"]
         fields, optional = {}, []
+        required_aliases = {}
         computed = [each[key] for each in inner.get("computed_fields", ()) for key in ("property_name", "alias") if key in each]
         aliases: dict[str, str | None] = dict.fromkeys(computed)
         for name, field in declared.items() if isinstance(declared, dict) else ((each["name"], each) for each in declared):
             paths = _alias_paths(field) if config.get("validate_by_alias", True) else []
             aliases |= {path[0]: name for path in paths}
-            fields[name] = Shape() if any(path[1:] for path in paths) else self._pydantic(field["schema"], depth - 1)
-            if paths or _may_default(field["schema"]) or not field.get("required", field.get("init", True)):
+            fields[name] = Shape() if any(path[1:] for path in paths) else self._pydantic(field["schema"], depth - 1, config)
+            if _may_default(field["schema"]) or not field.get("required", field.get("init", True)):
                 optional.append(name)
+            elif paths:
+                optional.append(name)
+                required_aliases[name] = [path[0] for path in paths]
         extra = config.get("extra_fields_behavior")  # only if the class sets it
         takes_extra = extra in ("allow", "ignore") or inner.get("extra_behavior") == "allow"
         self.has_objects = True
         label = "" if takes_extra else getattr(schema.get("cls"), "__name__", "TypedDict")
-        return Shape("object", label, fields=fields, optional=optional, names=list(aliases), values=list(aliases.values()))
+        return Shape(
+            "object",
+            label,
+            fields=fields,
+            optional=optional,
+            required_aliases=required_aliases,
+            closed=extra == "forbid",
+            names=list(aliases),
+            values=list(aliases.values()),
+        )
+
+
+def _constraints(schema: Any, config: Any) -> dict[str, Any]:
+    """Return the constraints of a scalar's core schema as JSON values, with those that its class's settings add."""
+    found = {key: config[key] for key in ("strict", "allow_inf_nan") if key in config}
+    if schema["type"] == "str":
+        found["coerce_numbers_to_str"] = config.get("coerce_numbers_to_str", False)
+        found |= {key.removeprefix("str_"): value for key, value in config.items() if key.startswith("str_")}
+    found |= schema
+    if found.get("regex_engine", config.get("regex_engine")) == "python-re" or not isinstance(found.get("pattern"), str):
+        found.pop("pattern", None)  # only Pydantic's default engine takes linear time
+    with suppress(TypeError):  # a bound is of a class that has no JSON form
+        return {
+            key: msgspec.to_builtins(found[key]) for key in _CONSTRAINTS if found.get(key) not in (None, math.inf, -math.inf)
+        }
+    return {}
+
+
+def _limits(kind: Any) -> dict[str, Any]:
+    return {key: limit for key in _LIMITS if (limit := getattr(kind, key, None)) is not None}
 
 
 def _label(cls: type) -> str:
@@ -300,6 +373,8 @@ class Checker:
                     yield from self._unions[key]
                 case "array" | "tuple":
                     items = _ITEMS.decode(raw)
+                    if shape.limits:
+                        msgspec.convert(items, Annotated[list, msgspec.Meta(**shape.limits)])
                     if shape.kind == "tuple" and len(items) != len(shape.parts):
                         yield Mismatch(f"{path}: expected `array` of length {len(shape.parts)}, got {len(items)}")
                         return
@@ -317,10 +392,10 @@ class Checker:
                         elif name not in aliases and (shape.closed or (shape.label and self._is_strict)):
                             yield _unknown_field(shape, name, path)
                     for name in shape.fields:
-                        if name not in entries and name not in shape.optional:
+                        if shape.is_required(name) and entries.keys().isdisjoint([name, *shape.required_aliases.get(name, ())]):
                             yield Mismatch(f"{path}: the field `{name}` is missing")
                 case kind if kind in _LAX and shape.lax:
-                    yield from _lax_mismatches(kind, raw, path)
+                    yield from _lax_mismatches(shape, raw, path)
                 case kind if kind in SCALARS:
                     scalar: Any = SCALARS[kind]
                     msgspec.json.decode(raw, type=Annotated[scalar, msgspec.Meta(**shape.limits)] if shape.limits else scalar)
@@ -360,21 +435,29 @@ def _unknown_field(shape: Shape, name: str, path: str) -> Mismatch:
     return Mismatch(f"{path}: {shape.label}({fields}) has no field {brief(name)}", is_unknown_field=True)
 
 
-def _lax_mismatches(kind: str, raw: Raw, path: str) -> Iterator[Mismatch]:
-    try:
-        _lax_validator(kind).validate_json(bytes(raw))
-    except ImportError:
+def _lax_mismatches(shape: Shape, raw: Raw, path: str) -> Iterator[Mismatch]:
+    if (validator := _lax_validator(shape.kind, msgspec.json.encode(shape.limits))) is None:
         return
+    try:
+        value = validator.validate_json(bytes(raw))
     except ValueError as error:
         yield Mismatch(f"{path}: {error.errors()[0]['msg']}")  # type: ignore[attr-defined]  # it is Pydantic's
+    else:
+        if shape.values and value not in shape.values:
+            yield _expected(replace(shape, kind="enum"), path)
 
 
-@cache
-def _lax_validator(kind: str) -> Any:
-    from pydantic_core import SchemaValidator
-
-    schema: Any = {"type": kind}
-    return SchemaValidator(schema, {"coerce_numbers_to_str": True})  # a model may allow that
+@lru_cache(maxsize=1_024)
+def _lax_validator(kind: str, constraints: bytes) -> Any:
+    """Return `None` if this process has no Pydantic, or one that cannot read the constraints."""
+    try:
+        from pydantic_core import SchemaError, SchemaValidator
+    except ImportError:
+        return None
+    schema: Any = {"type": kind} | msgspec.json.decode(constraints)
+    with suppress(SchemaError, TypeError, ValueError):
+        return SchemaValidator(schema, {"coerce_numbers_to_str": True})  # unless the constraints rule that out
+    return None
 
 
 def outline(shape: Shape) -> str:
@@ -383,7 +466,7 @@ def outline(shape: Shape) -> str:
         case "enum":
             return " | ".join(msgspec.json.encode(value).decode() for value in shape.values)
         case "union":
-            return " | ".join(parts)
+            return " | ".join(dict.fromkeys(parts))
         case "array":
             return f"[{parts[0]}, …]"
         case "tuple":
@@ -391,7 +474,7 @@ def outline(shape: Shape) -> str:
         case "map":
             return f"{{…: {parts[0]}}}"
         case "object":
-            fields = (f'"{key}"{"?" * (key in shape.optional)}: {outline(field)}' for key, field in shape.fields.items())
+            fields = (f'"{key}"{"?" * (not shape.is_required(key))}: {outline(field)}' for key, field in shape.fields.items())
             return f"{{{', '.join(fields)}}}"
     return shape.label or ("null" if shape.kind == "None" else shape.kind)
 

@@ -12,15 +12,15 @@ from rota.admin.arguments import Field, check_json, shape_of, shapes_of
 from rota.codec.shapes import Shape, outline, shortened
 from rota.codec.text import visible
 from rota.dashboard.forms import typed_text
-from rota.dashboard.value_form import MAX_OUTLINE, choices_of
 from rota.tasks.task import Task
 
+_MAX_OUTLINE = 1_000
 _EMPTY = '""'
 """Stands for empty text, because an empty field leaves its argument out."""
 
 
 class Control(Struct, frozen=True):
-    """How one argument is entered."""
+    """How one argument, or one field of a signal, is entered."""
 
     field: Field
     text: str
@@ -40,7 +40,7 @@ class Control(Struct, frozen=True):
 
 def controls_for(task: Task[..., Any, Any] | None, fields: Iterable[Field]) -> list[Control]:
     shapes = shapes_of(task)
-    return [_control(field, shape_of(shapes, field.name)) for field in fields]
+    return [control_for(field, shape_of(shapes, field.name)) for field in fields]
 
 
 def outline_of(task: Task[..., Any, Any] | None) -> str:
@@ -50,7 +50,7 @@ def outline_of(task: Task[..., Any, Any] | None) -> str:
     named = [each for each, _ in task.signature.parameters() if task.signature.has_parameter(each.name)]
     optional = [each.name for each in named if each.default is not each.empty]
     fields = {each.name: shapes[each.name] for each in named}
-    return shortened(outline(Shape("object", fields=fields, optional=optional)), MAX_OUTLINE) if named else ""
+    return shortened(outline(Shape("object", fields=fields, optional=optional)), _MAX_OUTLINE) if named else ""
 
 
 def read_texts(controls: Iterable[Control], form: Mapping[str, str]) -> dict[str, str]:
@@ -74,12 +74,12 @@ def read_texts(controls: Iterable[Control], form: Mapping[str, str]) -> dict[str
     return texts
 
 
-def _control(field: Field, shape: Shape) -> Control:
+def control_for(field: Field, shape: Shape) -> Control:
     kinds = {part.kind for part in shape.parts} if shape.kind == "union" else {shape.kind}
     string = field.string
     if not field.secret and (choices := choices_of(shape)):
         return Control(field, field.text if string is None else json.dumps(string, ensure_ascii=False), choices=choices)
-    described = shortened(outline(shape), MAX_OUTLINE) if _has_names(shape) else ""
+    described = shortened(outline(shape), _MAX_OUTLINE) if _has_names(shape) else ""
     is_only_text = kinds - {"None"} == {"str"}
     if string is None and is_only_text:
         if field.text not in ("", "null"):  # the stored value does not fit, and may have to become text
@@ -93,6 +93,21 @@ def _control(field: Field, shape: Shape) -> Control:
     text = string if string or field.secret else _EMPTY
     takes_null = is_only_text and "None" in kinds
     return Control(field, text, is_text=True, can_switch=not is_only_text, takes_null=takes_null, outline=described)
+
+
+def choices_of(shape: Shape) -> list[tuple[str, str]]:
+    """Return every value of a type, unless it has too many to list."""
+    match shape.kind:
+        case "bool":
+            return [("true", "Yes"), ("false", "No")]
+        case "None":
+            return [("null", "None")]
+        case "enum":
+            labels = shape.names or [str(value) or '""' for value in shape.values]
+            return [(json.dumps(value, ensure_ascii=False), label) for value, label in zip(shape.values, labels, strict=False)]
+        case "union" if all(parts := [choices_of(part) for part in shape.parts]):
+            return sorted((choice for part in parts for choice in part), key=lambda choice: choice[0] == "null")
+    return []
 
 
 def _has_names(shape: Shape) -> bool:

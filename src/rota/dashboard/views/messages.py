@@ -7,7 +7,7 @@ from contextlib import suppress
 from werkzeug.wrappers import Response
 
 from rota._utils.ids import new_id
-from rota.admin.messages.inbox import check_message
+from rota.admin.messages.inbox import check_message, latest_type
 from rota.codec.untyped import raw_json
 from rota.dashboard.page import Page
 from rota.dashboard.value_form import form_for, read_value
@@ -29,7 +29,7 @@ def post(page: Page) -> Response:
     true_name = shown.true_name(name)
     name = shown.name(true_name)
     try:
-        value = read_value(values)
+        value = read_value(values, latest_type(page.store, job.id, true_name))
         raw = raw_json(value)
         message_id = values.get("message_id")
         check_value(page.site.redactor, true_name, value)

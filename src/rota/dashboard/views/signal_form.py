@@ -27,7 +27,7 @@ def send(page: Page) -> Response:
     true_name = shown.true_name(name)
     name = shown.name(true_name)
     try:
-        raw = raw_json(value := read_value(values))
+        raw = raw_json(value := read_value(values, marks_of(page.store, job).expected.get(true_name)))
         check_value(page.site.redactor, true_name, value)
         check = check_signal(page.store, job.id, true_name, value).without(shown.secrets)
         if check.mismatch and "force" not in values:
