@@ -14,6 +14,7 @@ from rota import Every, Limit, Rota
 from rota.dashboard import Access
 from support import redis_servers
 from support.app_helpers import admitted
+from support.workers import eventually
 
 pytestmark = pytest.mark.slow
 
@@ -45,21 +46,54 @@ def test_a_request_without_a_reply_is_not_live(page: Page, url: str) -> None:
     expect(page.locator("#live")).to_have_text("Not updating")
 
 
-def test_figures_show_their_age_during_the_wait_after_a_slow_reply(page: Page, url: str) -> None:
+def hold_refreshes(page: Page, url: str) -> list[Route]:
+    """Open a page on a stopped clock, and return the list that collects its further requests."""
     held: list[Route] = []
     page.clock.install(time=0)
     page.clock.pause_at(3_600)
-    page.goto(f"{url}/queues")
-    page.route(f"{url}/queues", lambda route: held.append(route))
-    page.clock.run_for(7_000)
+    page.goto(url)
+    page.evaluate("lastLoad = 0")  # the page itself was loaded on the real clock
+    page.route(url, lambda route: held.append(route))
+    return held
+
+
+def next_request(page: Page, held: list[Route]) -> Route:
     while not held:  # Playwright calls the handler only during one of its own calls
         page.title()
-    expect(page.locator("#live")).to_have_text("7 s old")
-    held[0].continue_()
-    expect(page.locator("#live")).to_have_text("Live")
+    return held.pop()
+
+
+def next_refresh_is_set(page: Page) -> None:
+    eventually(lambda: page.evaluate("timer !== null"))
+
+
+def test_updates_back_off_only_after_two_slow_replies_and_then_show_their_age(page: Page, url: str) -> None:
+    held = hold_refreshes(page, f"{url}/queues")
+    for _ in range(2):
+        page.clock.run_for(7_000)
+        expect(page.locator("#live")).to_have_text("7 s old")
+        assert page.evaluate("timer === null")
+        next_request(page, held).continue_()
+        next_refresh_is_set(page)
     page.clock.run_for(43_000)
     expect(page.locator("#live.off")).to_have_text("43 s old")
-    assert len(held) == 1
+    assert page.evaluate("timer !== null")
+
+
+@pytest.mark.parametrize("is_down", [True, False])
+def test_slow_failures_delay_updates_only_if_the_store_is_up(page: Page, is_down: bool) -> None:
+    with redis_servers.serving() as server, Rota(server.url()) as app, served(app) as url:
+        held = hold_refreshes(page, f"{url}/queues")
+        if is_down:
+            server.kill()
+        for _ in range(2):
+            page.clock.run_for(7_000)
+            assert page.evaluate("timer === null")
+            next_request(page, held).fulfill(status=503)
+            next_request(page, held).continue_()  # the ping
+            next_refresh_is_set(page)
+        page.clock.run_for(9_000)
+        assert page.evaluate("timer === null") == is_down
 
 
 def test_a_long_refresh_interval_shows_the_age_but_is_no_delay(page: Page, memory: Rota) -> None:

@@ -176,6 +176,9 @@ class Dashboard:
             if not page.access.can_change:
                 raise Forbidden("Nothing was changed, because viewers have read-only access. Ask for the operator role.")
         try:
+            if isinstance(page, Page) and request.headers.get("Rota-Refresh") == "ping":
+                stores.require_available(page)
+                return Response(status=204)
             if isinstance(page, Page) and page.store_name:
                 if view is metrics.scrape:  # one endpoint serves all stores
                     raise NotFound

@@ -139,15 +139,23 @@ document.addEventListener("click", ({ target }) => {
 });
 
 const REPLY_TIMEOUT = 10000;
+const PING_TIMEOUT = 4000;
+const BACKOFF = 10;
 const FRESH_SECONDS = 5;
 let live = preferences.get("live") !== "off";
 let problem = byId("live")?.dataset.problem ?? ""; // why the last request failed
 let updatedAt = problem ? null : Date.now(); // when the figures arrived, or null on a page without any
 let pausedWhile = ""; // why the last refresh was not applied
 let timer = null; // null while a refresh is under way
+let lastLoad = problem ? 0 : loadOfPage(); // milliseconds for which the last request kept the store busy
 let announced = ""; // the last message about updates
 // The age changes every second, which a screen reader would announce.
 const ageNote = Object.assign(document.createElement("span"), { ariaHidden: "true" });
+
+function loadOfPage() {
+  const [navigation] = performance.getEntriesByType("navigation");
+  return navigation ? navigation.responseStart - navigation.requestStart : 0;
+}
 
 function showStatus() {
   if (!byId("live")) return;
@@ -196,12 +204,19 @@ async function fetchUpdate() {
   return fresh.getElementById("live") !== null;
 }
 
+// Distinguishes an outage from a page whose queries time out.
+async function storeReplies() {
+  const ping = fetch(location.href, { headers: { "Rota-Refresh": "ping" }, signal: AbortSignal.timeout(PING_TIMEOUT) });
+  return ping.then((response) => response.ok, () => false);
+}
+
 async function refresh() {
   clearTimeout(timer);
   timer = null;
-  const started = performance.now();
+  let wait = document.body.dataset.refresh * 1000;
   let continues = true;
   if (live && !document.hidden) {
+    const started = performance.now();
     const overdue = setTimeout(() => {
       problem = "the dashboard has not replied yet";
       showStatus();
@@ -213,10 +228,14 @@ async function refresh() {
     }
     clearTimeout(overdue);
     showStatus();
+    // A slow store is asked less often. One slow reply does not make it slow, and neither does an outage.
+    let load = performance.now() - started;
+    if (problem && load * BACKOFF > wait && !(await storeReplies())) load = 0;
+    wait = Math.max(wait, Math.min(60000, Math.min(load, lastLoad) * BACKOFF));
+    lastLoad = load;
   }
   if (continues) {
-    // A slow store is asked less often.
-    timer = setTimeout(refresh, Math.max(document.body.dataset.refresh * 1000, Math.min(60000, (performance.now() - started) * 10)));
+    timer = setTimeout(refresh, wait);
   } else {
     byId("live").remove();
     if (byId("stop")) continueSearching();
