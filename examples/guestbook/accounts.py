@@ -5,14 +5,14 @@ from __future__ import annotations
 import hmac
 from dataclasses import dataclass
 
-from sqlalchemy import select
+from sqlalchemy import delete, select
 from sqlalchemy.exc import IntegrityError
 from sqlalchemy.orm import Session
 
 from . import passwords
 from .letters import Letters
-from .links import Links, bound_to
-from .models import Account
+from .links import LIFETIMES, Links, bound_to
+from .models import Account, SignUp
 
 TRIES = 5
 """Consecutive wrong passwords that lock an account."""
@@ -23,19 +23,29 @@ REFUSAL = (
 """One message for every reason, so that it does not reveal who has an account."""
 
 
-def sign_up(session: Session, letters: Letters, *, name: str, email: str, digest: str) -> None:
+def sign_up(session: Session, letters: Letters, *, name: str, email: str, digest: str, now: int) -> None:
     """Create an account and enqueue its confirmation email.
 
-    If the address already has an account, its owner is notified instead. The visitor sees no difference.
+    If the address is confirmed already, its owner is notified instead. The visitor sees no difference.
+    If it is unconfirmed, each sign-up gets a link of its own, so that neither an earlier nor a later stranger chooses the name.
     """
     account = Account(name=name, email=email, address=email.lower(), password=digest, wrong_passwords=0)
     try:
         with session.begin_nested():
             session.add(account)
     except IntegrityError:
-        letters.already(session, _of_address(session, email))
+        account = _of_address(session, email)
     else:
         letters.confirm(session, account)
+        return
+    if account.confirmed_at is not None:
+        letters.already(session, account)
+        return
+    session.execute(delete(SignUp).where(SignUp.signed_up_at < now - LIFETIMES["confirm"]))
+    further = SignUp(account_id=account.id, name=name, email=email, password=digest, signed_up_at=now)
+    session.add(further)
+    session.flush()
+    letters.confirm(session, account, further.id)
 
 
 @dataclass(frozen=True)
@@ -46,12 +56,13 @@ class Check:
     digest: str | None
 
 
-def check(session: Session, email: str, password: str) -> Check:
-    """Verify a password. This takes the same time whether or not the account exists.
+def check(session: Session, email: str, password: str, further: SignUp | None = None) -> Check:
+    """Verify the password of an account, or of a further sign-up.
 
+    This takes the same time whether or not the account exists.
     Hashing is slow, so it happens outside the write transaction, which would block other requests.
     """
-    digest = session.scalar(select(Account.password).where(Account.address == email.lower()))
+    digest = further.password if further else session.scalar(select(Account.password).where(Account.address == email.lower()))
     session.rollback()
     right = passwords.is_right(password, digest or passwords.NOBODYS)
     return Check(right and digest is not None, digest)
@@ -103,12 +114,24 @@ def reset(session: Session, letters: Letters, account: Account, *, digest: str, 
 
 def of_token(session: Session, links: Links, purpose: str, token: str) -> Account | None:
     """Return the account of a link's token, or `None` if the token is no longer valid."""
-    if (payload := links.account(purpose, token)) is None:
+    if (payload := links.read(purpose, token)) is None:
         return None
-    account = session.get(Account, payload[0], with_for_update=True)
+    account = session.get(Account, payload.account, with_for_update=True)
     if account is None:
         return None
-    return account if hmac.compare_digest(payload[1], links.fingerprint(bound_to(account, purpose))) else None
+    return account if hmac.compare_digest(payload.bound, links.fingerprint(bound_to(account, purpose))) else None
+
+
+def sign_up_of(session: Session, links: Links, token: str) -> SignUp | None:
+    """Return the further sign-up that a confirmation link belongs to, if any."""
+    payload = links.read("confirm", token)
+    return None if payload is None or payload.sign_up is None else session.get(SignUp, payload.sign_up)
+
+
+def adopt(account: Account, further: SignUp) -> None:
+    """Give an unconfirmed account a further sign-up's values. The new password ends the account's sessions."""
+    account.name, account.email, account.password = further.name, further.email, further.password
+    unlock(account)
 
 
 def confirm(account: Account, now: int) -> None:

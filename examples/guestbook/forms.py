@@ -100,16 +100,17 @@ NEW_PASSWORD = [
 ]
 NAME = [no_control_characters, of_one_line, no_turned_text, something_to_see]
 PASSWORD = [InputRequired("Write your password."), Length(max=LONGEST_PASSWORD, message="That is too long.")]
+NAME_FIELD = StringField(
+    "Name",
+    [InputRequired("Write the name that others will see."), Length(max=40), *NAME],
+    filters=[stripped],
+    description="Others see it with what you write.",
+    render_kw={"autocomplete": "name", "maxlength": 40},
+)
 
 
 class SignUp(SafeForm):
-    name = StringField(
-        "Name",
-        [InputRequired("Write the name that others will see."), Length(max=40), *NAME],
-        filters=[stripped],
-        description="Others see it with what you write.",
-        render_kw={"autocomplete": "name", "maxlength": 40},
-    )
+    name = NAME_FIELD
     email = EmailField("Mail address", ADDRESS, filters=[stripped], render_kw={"autocomplete": "email"})
     password = PasswordField(
         "Password",
@@ -139,6 +140,12 @@ class NewPassword(SafeForm):
         description=f"At least {SHORTEST_PASSWORD} characters. Several words are easy to remember.",
         render_kw={"autocomplete": "new-password", "minlength": SHORTEST_PASSWORD},
     )
+
+
+class NewNameAndPassword(NewPassword):
+    """For an unconfirmed account, whose name a stranger may have chosen."""
+
+    name = NAME_FIELD
 
 
 class Write(SafeForm):

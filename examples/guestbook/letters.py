@@ -31,14 +31,14 @@ class Letters:
         self._links = links
         self._url = url
 
-    def confirm(self, session: Session, account: Account) -> None:
-        """Ask the owner of a new account to confirm the address."""
-        self._queue(session, account, "confirm", "Confirm your address", link=self._to_confirm(account))
+    def confirm(self, session: Session, account: Account, sign_up: int | None = None) -> None:
+        """Ask the owner of a new account to confirm the address, for its first sign-up or for a further one."""
+        token = self._links.token("confirm", account, sign_up)
+        self._queue(session, account, "confirm", "Confirm your address", link=f"{self._url}/confirm/{token}")
 
     def already(self, session: Session, account: Account) -> None:
         """Notify the owner that someone tried to sign up with their address."""
-        confirm = None if account.confirmed_at else self._to_confirm(account)
-        links = {"sign_in": f"{self._url}/sign-in", "forgotten": f"{self._url}/resets", "confirm": confirm}
+        links = {"sign_in": f"{self._url}/sign-in", "forgotten": f"{self._url}/resets"}
         self._queue(session, account, "already", "You have an account already", **links)
 
     def reset(self, session: Session, account: Account) -> None:
@@ -55,10 +55,7 @@ class Letters:
         token = self._links.token("unlock", account)
         self._queue(session, account, "unlock", "Your account is locked", link=f"{self._url}/unlock/{token}")
 
-    def _to_confirm(self, account: Account) -> str:
-        return f"{self._url}/confirm/{self._links.token('confirm', account)}"
-
-    def _queue(self, session: Session, account: Account, template: str, subject: str, **links: str | None) -> None:
+    def _queue(self, session: Session, account: Account, template: str, subject: str, **links: str) -> None:
         context = {"subject": subject, "url": self._url, "hours": LIFETIMES.get(template, 0) // 3600, **links}
         message = compose(
             to=account.email,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Callable
+from typing import NamedTuple
 
 from itsdangerous import BadData, TimestampSigner, URLSafeTimedSerializer
 
@@ -13,6 +14,14 @@ HOUR = 3600
 DAY = 24 * HOUR
 LIFETIMES = {"confirm": 3 * DAY, "reset": HOUR, "unlock": DAY}
 """Lifetime in seconds of each kind of link."""
+
+
+class Token(NamedTuple):
+    account: int
+    bound: str
+    """The fingerprint of the value that the link is bound to."""
+    sign_up: int | None = None
+    """The id of the `SignUp` that the link confirms, unless it confirms the account's own name and password."""
 
 
 class Links:
@@ -27,17 +36,16 @@ class Links:
 
         self._signer = Signer
 
-    def token(self, purpose: str, account: Account) -> str:
+    def token(self, purpose: str, account: Account, sign_up: int | None = None) -> str:
         """Return a token that is valid until the value that it is bound to changes."""
-        return str(self._serializer(purpose).dumps([account.id, self.fingerprint(bound_to(account, purpose))]))
+        return str(self._serializer(purpose).dumps([account.id, self.fingerprint(bound_to(account, purpose)), sign_up]))
 
-    def account(self, purpose: str, token: str) -> tuple[int, str] | None:
-        """Return the account id and the bound value's fingerprint, or `None` for a forged, misused or expired token."""
+    def read(self, purpose: str, token: str) -> Token | None:
+        """Return `None` for a forged, misused or expired token."""
         try:
-            account, bound = self._serializer(purpose).loads(token, max_age=LIFETIMES[purpose])
+            return Token(*self._serializer(purpose).loads(token, max_age=LIFETIMES[purpose]))
         except BadData:
             return None
-        return int(account), str(bound)
 
     def fingerprint(self, text: str) -> str:
         """Return a keyed hash that identifies the text without revealing it."""

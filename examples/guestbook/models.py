@@ -31,6 +31,19 @@ class Account(Base):
     """Number of sign-outs. Each one invalidates all earlier cookies, including copies."""
 
 
+class SignUp(Base):
+    """A further sign-up for an unconfirmed address. Its values replace the account's when its own link is confirmed."""
+
+    __tablename__ = "sign_ups"
+
+    id: Mapped[int] = mapped_column(primary_key=True)
+    account_id: Mapped[int] = mapped_column(ForeignKey("accounts.id"), index=True)
+    email: Mapped[str] = mapped_column(String(320))
+    name: Mapped[str] = mapped_column(String(40))
+    password: Mapped[str] = mapped_column(String(200))
+    signed_up_at: Mapped[int] = mapped_column(BigInteger)
+
+
 class Entry(Base):
     __tablename__ = "entries"
 

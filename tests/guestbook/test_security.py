@@ -120,13 +120,19 @@ def test_the_database_runs_the_same_statements_whether_or_not_the_account_exists
         assert any_site.letter()["Subject"] == subject
 
 
-def test_signing_up_again_does_not_change_an_account(site: Site) -> None:
-    site.visitor().send("/sign-up", **ADA)
-    site.visitor().send("/sign-up", **ADA | {"password": "a password of somebody"})
-    first, again = (path_in(letter, "confirm") for letter in site.letters())
-    ada = site.visitor()
-    assert "do not belong together" in shown(ada.send(again, password="a password of somebody"))
-    assert "Your address is confirmed" in shown(ada.send(first, password=ADA["password"]))
+@pytest.mark.parametrize("own", [0, 1, 2])
+def test_a_link_confirms_the_name_and_password_of_its_own_sign_up(any_site: Site, own: int) -> None:
+    stranger, ada = any_site.visitor(), any_site.visitor()
+    theirs = ADA | {"name": "Somebody", "password": "a password of somebody"}
+    for number in range(3):
+        any_site.visitor().send("/sign-up", **ADA if number == own else theirs)
+    links = [path_in(letter, "confirm") for letter in any_site.letters()]
+    stranger.send("/sign-in", **theirs)
+    assert "do not belong together" in shown(ada.send(links[own], password=theirs["password"]))
+    assert "Your address is confirmed" in shown(ada.send(links[own], password=ADA["password"]))
+    assert "Mine Ada" in shown(ada.send("/", text="Mine"))
+    assert "Sign up" in stranger.see("/")
+    assert {ada.client.get(link).status_code for link in links} == {410}
 
 
 def test_signing_up_with_anothers_address_gains_nothing_when_its_owner_confirms(site: Site) -> None:
@@ -137,8 +143,9 @@ def test_signing_up_with_anothers_address_gains_nothing_when_its_owner_confirms(
     ada.send(path_in(site.letter()), password=ADA["password"])
     assert stranger.send("/confirm", on="/").status_code == 200, "it is not confirmed"
     ada.send("/resets", email=ADA["email"])
-    ada.send(path_in(site.letter(), "resets"), password=ADA["password"])
+    ada.send(path_in(site.letter(), "resets"), name="Ada Lovelace", password=ADA["password"])
     assert "Sign up" in stranger.see("/")
+    assert "Welcome, Ada Lovelace" in shown(ada.send("/sign-in", **ADA))
 
 
 def test_a_link_is_for_its_own_purpose_and_cannot_be_forged(site: Site) -> None:

@@ -16,7 +16,7 @@ from rota import State
 from support.patience import PATIENCE
 from support.workers import eventually
 
-from .conftest import ADA, MakeSite, Site, shown
+from .conftest import ADA, MakeSite, Site, path_in, shown
 
 pytestmark = pytest.mark.slow
 
@@ -118,7 +118,9 @@ def test_of_two_concurrent_sign_ups_with_one_address_one_gets_the_account(any_si
     assert {page.status_code for page in pages} == {422}
     _at_once(*[lambda visitor=visitor: visitor.send("/sign-up", **ADA) for visitor in visitors])  # type: ignore[misc]
     subjects = [letter["Subject"] for letter in any_site.letters()]
-    assert sorted(subjects) == ["Confirm your address"] + 3 * ["You have an account already"]
+    assert subjects == 4 * ["Confirm your address"]
+    assert "Your address is confirmed" in shown(visitors[0].send(path_in(any_site.letter()), password=ADA["password"]))
+    assert {visitors[1].client.get(path_in(letter)).status_code for letter in any_site.letters()} == {410}
 
 
 def test_wrong_passwords_tried_at_once_are_all_counted_and_lock_once(any_site: Site) -> None:

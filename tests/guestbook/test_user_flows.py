@@ -80,7 +80,7 @@ def test_a_reset_link_signs_out_no_other_account(site: Site) -> None:
     bo = ADA | {"email": "bo@example.org"}
     site.visitor().send("/sign-up", **bo)
     ada.send("/resets", email=bo["email"])
-    assert "Sign in with it" in shown(ada.send(path_in(site.letter(), "resets"), password=NEW))
+    assert "Sign in with it" in shown(ada.send(path_in(site.letter(), "resets"), name="Bo", password=NEW))
     assert "Write in it" in ada.see("/")
 
 
@@ -155,7 +155,7 @@ def test_a_password_reset_unlocks_the_account(site: Site) -> None:
     for _ in range(TRIES):
         visitor.send("/sign-in", email=ADA["email"], password="a wrong one")
     visitor.send("/resets", email=ADA["email"])
-    visitor.send(path_in(site.letter(), "resets"), password=NEW)
+    visitor.send(path_in(site.letter(), "resets"), name="Ada", password=NEW)
     assert "Welcome, Ada" in shown(visitor.send("/sign-in", email=ADA["email"], password=NEW))
 
 
@@ -167,7 +167,7 @@ def test_a_password_reset_invalidates_links_of_every_kind(site: Site) -> None:
     ada.send("/resets", email=ADA["email"])
     links = [path_in(letter) for letter in site.letters()]
     assert [ada.client.get(link).status_code for link in links] == [200, 200, 200]
-    ada.send(links[-1], password=NEW)
+    ada.send(links[-1], name="Ada", password=NEW)
     assert [ada.client.get(link).status_code for link in links] == [410, 410, 410]
 
 

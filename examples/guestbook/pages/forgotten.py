@@ -30,7 +30,11 @@ def sent() -> str:
 
 @pages.route("/resets/<token>/edit", methods=["GET", "POST"])
 def reset(token: str) -> str | Response | tuple[str, int]:
-    form, book = forms.NewPassword.here(), guestbook()
+    book = guestbook()
+    with book.database.reading() as reading:
+        account = accounts.of_token(reading, book.links, "reset", token)
+        asks_name = account is not None and account.confirmed_at is None
+    form = forms.NewNameAndPassword.here() if asks_name else forms.NewPassword.here()
     digest = None
     if form.valid():
         paced("reset")
@@ -40,6 +44,8 @@ def reset(token: str) -> str | Response | tuple[str, int]:
         return render_template("link.html", what="reset"), 410
     if digest is None:
         return render_template("reset.html", form=form), 422 if form.errors else 200
+    if asks_name:
+        account.name = form["name"].data
     accounts.reset(database(), book.letters, account, digest=digest, now=book.now())
     flash("You have another password. Sign in with it.")
     return redirect(url_for("sign_in.sign_in"), 303)

@@ -6,7 +6,7 @@ from flask import Blueprint, abort, flash, redirect, render_template, url_for
 from werkzeug import Response
 
 from .. import accounts, drafts, forms
-from ..here import database, guestbook, noted, paced, see_out, welcome
+from ..here import database, guestbook, noted, paced, see_out, visitor, welcome
 
 pages = Blueprint("sign_in", __name__)
 
@@ -32,10 +32,11 @@ def sign_in() -> str | Response | tuple[str, int]:
 
 @pages.post("/sign-out")
 def sign_out() -> Response:
-    if not forms.Button.here().valid():
+    if forms.Button.here().valid():
+        drafts.discard()  # the next user of this browser must not see it
+        see_out()
+    elif visitor() is not None:  # otherwise an earlier sign-out, perhaps in another tab, has made the form's token invalid
         abort(400)
-    drafts.discard()  # the next user of this browser must not see it
-    see_out()
     flash("You are signed out.")
     return redirect(url_for("entries.read"), 303)
 

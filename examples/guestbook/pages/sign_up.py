@@ -20,7 +20,7 @@ def sign_up() -> str | Response | tuple[str, int]:
     name, email, password = form.name.data or "", form.email.data or "", form.password.data or ""
     paced("sign up", email)
     digest = passwords.digest(password)  # slow, so it runs before the transaction begins
-    accounts.sign_up(database(), guestbook().letters, name=name, email=email, digest=digest)
+    accounts.sign_up(database(), guestbook().letters, name=name, email=email, digest=digest, now=guestbook().now())
     return redirect(url_for("sign_up.sent"), 303)
 
 
@@ -41,12 +41,15 @@ def confirm(token: str) -> str | Response | tuple[str, int]:
         paced("confirm")
         with book.database.reading() as reading:
             account = accounts.of_token(reading, book.links, "confirm", token)
-            checked = accounts.check(reading, account.address if account else "", form.password.data or "")
+            further = accounts.sign_up_of(reading, book.links, token)
+            checked = accounts.check(reading, account.address if account else "", form.password.data or "", further)
     account = accounts.of_token(database(), book.links, "confirm", token)
     if account is None:
         return render_template("link.html", what="confirm"), 410
     if checked is None:
         return render_template("confirm.html", form=form, email=account.email), 422 if form.errors else 200
+    if checked.right and (further := accounts.sign_up_of(database(), book.links, token)):
+        accounts.adopt(account, further)
     signed_in = accounts.sign_in(database(), book.letters, email=account.address, checked=checked, now=book.now())
     if signed_in is None:
         form.refuse(accounts.REFUSAL)

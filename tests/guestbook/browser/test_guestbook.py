@@ -101,6 +101,20 @@ def test_a_signed_out_user_is_anonymous_until_they_sign_in(page: Page, url: str,
     assert (cookie["httpOnly"], cookie["sameSite"]) == (True, "Lax")
 
 
+def test_a_second_sign_up_chooses_the_name_and_a_second_sign_out_is_no_error(page: Page, url: str, letters: Letters) -> None:
+    address = newcomer()
+    sign_up(page, url, address, name="Somebody", password=OTHER_PASSWORD)
+    letters.latest(address, CONFIRM)
+    sign_up(page, url, address, name="Ada")
+    confirm(page, eventually(lambda: letters.to(address)[1]))
+    other_tab = page.context.new_page()
+    other_tab.goto(url)
+    sign_out(page)
+    sign_out(other_tab)
+    sign_in(page, url, address)
+    expect(page.get_by_role("status")).to_have_text("Welcome, Ada.")
+
+
 def test_the_pages_do_not_reveal_who_has_an_account(visits: Visits, url: str, letters: Letters) -> None:
     page, stranger = visits.page(), visits.page()
     address = a_member(page, url, letters)
