@@ -1,14 +1,18 @@
 """A bulk change affects only the selected jobs and, after a confirmation, only those that were counted."""
 
+import json
+import re
+
 import pytest
 from click.testing import CliRunner
 
-from dashboard.shop import client_of, submit, text
+from dashboard.shop import client_of, follow, submit, text
 from rota import Abandon, ConfigError, State, Transition
 from rota.admin import Search, change_matching, count_jobs, where
 from rota.cli.group import rota
 from rota.cli.loader.options import Target
-from support.app_helpers import states
+from rota.model import Start
+from support.app_helpers import claimed, states
 
 
 @pytest.fixture
@@ -120,6 +124,74 @@ def test_a_command_names_the_followers_that_it_cancels(app):
     app.named("mail").using(after=parent).enqueue()
     for mode in ("--dry-run", "--yes"):
         assert "1 other job depends on these" in run(app, "jobs", "cancel", "--task", "charge", mode)
+
+
+def test_a_cancel_that_spares_retrying_jobs_says_what_cancels_them(app, confirm, clock):
+    app.task(name="flaky", retry=[0.5, 3_600])(lambda: 1 / 0).enqueue()
+    app.drain()
+    assert "pause their queue or task first, or cancel all unfinished" in confirm("cancel", "scheduled", app.drain)
+
+
+def previews_of(app, action, state):
+    """Return the command's dry run and the dashboard's confirmation, once it has checked every job."""
+    client = client_of(app)
+    page = client.get(f"/jobs/change?action={action}&scope=all&queue=default&state={state}")
+    while "Keep checking" in page.text:
+        assert "Not all jobs have been checked" in text(page)
+        page = follow(client, page, "Keep checking")
+    status = ["--status", state] if state else []
+    return run(app, "jobs", action, "--queue", "default", *status, "--dry-run"), text(page)
+
+
+@pytest.fixture
+def one_at_a_time(monkeypatch):
+    for name in ("admin.jobs.BATCH_SIZE", "admin.effects.BATCH_SIZE", "dashboard.views.bulk._SAMPLED"):
+        monkeypatch.setattr(f"rota.{name}", 1)
+    monkeypatch.setattr("rota.dashboard.views.bulk._COUNT_SECONDS", 0)
+
+
+@pytest.mark.all_stores
+def test_a_confirmation_warns_of_the_followers_of_any_job_unless_it_takes_them_too(app, one_at_a_time):
+    parents = [app.send("charge") for _ in range(3)]
+    app.named("mail").using(after=parents[:2]).enqueue()
+    assert all("1 other job depends on these" in each for each in previews_of(app, "cancel", "queued"))
+    assert not any("depend" in each for each in previews_of(app, "cancel", ""))
+
+
+def test_a_confirmation_warns_of_an_older_job_that_may_have_done_its_work(app, one_at_a_time):
+    app.task(name="once", at_most_once=True)(lambda: None).enqueue()
+    worker, job = claimed(app)
+    app.store.record_starts(worker, [Start(job.id, job.claim, at_most_once=True)])
+    app.store.leave(worker, app.now())
+    fail(app)
+    fail(app)
+    assert all("1 job that must run at most once" in each for each in previews_of(app, "retry", "failed"))
+
+
+def test_a_celery_step_shows_no_limit_of_attempts_and_says_that_its_retry_runs_the_later_steps(app):
+    @app.task(name="step", retry=False)
+    def step(id, args, secret_envelope):
+        raise ValueError
+
+    embed = json.dumps({"chain": [{"task": "save", "options": {"task_id": "next"}}]})
+    job = app.named("step").using(max_attempts=4).enqueue(id="one", args=[], secret_envelope=json.dumps({"embed": embed}))
+    app.drain()
+    client = client_of(app)
+    shown = [run(app, "jobs", "show", job.id), text(client.get(f"/jobs/{job.id}"))]
+    assert all("the later steps of" in each for each in (*shown, *previews_of(app, "retry", "failed")))
+    for each in (*shown, run(app, "jobs"), text(client.get("/jobs"))):
+        assert not re.search(r"\b1 ?(of|/) ?4\b", each)
+
+
+@pytest.mark.all_stores
+def test_a_job_that_was_retried_after_its_success_shows_both_successes(app):
+    job = app.task(name="mail")(lambda: None).enqueue()
+    app.drain()
+    job.retry()
+    app.drain()
+    page = text(client_of(app).get(f"/jobs/{job.id}"))
+    assert re.search("Attempt 1 succeeded ?and the job was retried.* Succeeded", page.partition("Timeline")[2])
+    assert run(app, "jobs", "show", job.id).count("attempt 1: succeeded") == 1
 
 
 def test_a_dry_run_counts_only_the_jobs_that_the_change_applies_to(app):

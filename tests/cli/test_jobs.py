@@ -122,6 +122,7 @@ def test_show_as_json_has_the_attempts_with_their_errors(shop: Shop, call: Call)
         "steps",
         "expects",
         "warnings",
+        "earlier_successes",
         "changes",
         "call",
         "lasting_key",

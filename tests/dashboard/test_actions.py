@@ -90,6 +90,7 @@ def test_a_long_change_reports_progress_and_any_process_continues_it(
 
 def test_an_incomplete_count_is_marked_and_can_be_continued(memory: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(search, "MAX_LOADED", 10)
+    monkeypatch.setattr(bulk, "_COUNT_SECONDS", 0)
     for _ in range(15):
         memory.send("greet", name="Ada")
     client = client_of(memory)

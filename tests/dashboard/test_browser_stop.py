@@ -42,3 +42,17 @@ def test_the_count_includes_the_running_step_and_back_repeats_nothing(page, memo
 def test_a_reload_asks_before_it_changes_the_rest(page, steps):
     page.reload()
     expect(page.get_by_role("heading", level=1)).to_have_text("Cancel 600 jobs?")
+
+
+def test_a_confirmation_checks_every_job_by_itself(page, memory, monkeypatch):
+    monkeypatch.setattr(bulk, "_COUNT_SECONDS", 0)
+    monkeypatch.setattr("rota.admin.jobs.BATCH_SIZE", 2)
+    oldest, *_ = memory.named("tick").enqueue_many([()] * 5)
+    memory.named("mail").using(after=oldest).enqueue()
+    with served(memory, refresh=3_600) as url:
+        page.goto(f"{url}/jobs?state=waiting")
+        click(page, "Cancel all", "link")
+        expect(page.locator("#page")).to_contain_text("1 other job depends on these")
+        expect(page.locator("#unchecked")).to_have_count(0)
+        click(page, "Cancel 5 jobs")
+        reports(page, "Cancelled 5 jobs.")

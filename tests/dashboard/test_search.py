@@ -112,3 +112,14 @@ def test_a_failed_celery_chain_is_found_by_the_id_of_its_result(app: Rota) -> No
     _, failed = (app.send("divide", id=f"step-{by}", args=[by], secret_envelope=envelope) for by in (1, 0))
     app.drain()
     assert [listed(client_of(app).get(f"/jobs?q={query}")) for query in (CELERY_ID, "hunter2")] == [[failed.id], []]
+
+
+@pytest.mark.all_stores
+def test_a_celery_job_is_found_by_a_uuid_or_a_decimal(app: Rota) -> None:
+    order = "3f2b8c1e-7a4d-4e9b-9c55-0d1e2f3a4b5c"
+    uuid = {"__type__": "uuid", "__value__": {"hex": order.replace("-", "")}}
+    kwargs = {"order": uuid, "amount": {"__type__": "decimal", "__value__": "19.90"}}
+    job = app.send("pay", id="one", args=[], kwargs=kwargs, secret_envelope="{}")
+    app.send("pay", id="other", args=[], kwargs={"token": uuid}, secret_envelope="{}")
+    for query in (order, order.upper(), order[:13], order.replace("-", ""), f"order={order}", "amount=19.90"):
+        assert listed(client_of(app).get(f"/jobs?q={query}")) == [job.id], query

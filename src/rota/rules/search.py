@@ -8,6 +8,7 @@ from collections.abc import Collection, Iterator, Sequence
 from contextlib import suppress
 from itertools import zip_longest
 from typing import Any
+from uuid import UUID
 
 from msgspec import Struct
 
@@ -107,6 +108,24 @@ def matches(query: Query, job: JobRow, values: Any, error_type: str = "") -> boo
         if not (is_id or is_named or is_equal or term.pattern.search(text) or _has_json(term, values)):
             return False
     return True
+
+
+def without_type_tags(value: Any) -> Any:
+    """Return a Celery task's arguments with each value that Kombu has tagged with its type written as Rota writes it.
+
+    >>> without_type_tags({"amount": {"__type__": "decimal", "__value__": "9.50"}})
+    {'amount': '9.50'}
+    """
+    match value:
+        case {"__type__": "uuid", "__value__": {"hex": str(digits)}} if re.fullmatch(r"[0-9a-f]{32}", digits):
+            return str(UUID(digits))
+        case {"__type__": _, "__value__": tagged}:
+            return without_type_tags(tagged)
+        case dict():
+            return {key: without_type_tags(item) for key, item in value.items()}
+        case list():
+            return [without_type_tags(item) for item in value]
+    return value
 
 
 def term_for(name: str, value: str) -> str:

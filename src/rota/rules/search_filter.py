@@ -15,6 +15,7 @@ _MAX_LETTERS = 24
 _BREAK = re.compile(r'["\\/\x00-\x1f\x7f\ud800-\udfff]|: ')
 """What JSON may escape without `\\u`, and what joins two stored texts in the one that a search reads."""
 _IN_FLOAT = re.compile(r"-?\d*\.?\d*(?:e[+-]?\d*)?|\+\d*", re.IGNORECASE)
+_IN_UUID = re.compile(r"[0-9a-f]{0,8}(?:-[0-9a-f]{4}){0,3}-[0-9a-f]{0,12}", re.IGNORECASE)
 _LAST_CASED = 0x1FFFF
 _PENDING = f"{Pending()!r}\n<outputs of 1 job>\n<outputs of 1 jobs>"
 
@@ -46,6 +47,8 @@ def _parts(term: Term) -> Iterator[str]:
                 continue
             if term.name is None and _IN_FLOAT.fullmatch(part):  # 0.00001 is read as 1e-05
                 yield from (digits for digits in re.findall(r"\d+", part) if not re.fullmatch(r"0\d?", digits))
+            elif _IN_UUID.fullmatch(part) and not _is_integer(part):  # Celery stores a UUID without its dashes
+                yield from part.split("-")
             else:
                 yield part
 

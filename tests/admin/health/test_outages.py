@@ -62,3 +62,14 @@ def test_the_example_and_the_retry_of_a_problem_belong_to_the_failures_that_rais
     problem = failing_task(found if succeeded else replace(found, last_success=NOW - 10 * SECOND), Usual(), NOW)
     assert (problem.severity, problem.jobs, problem.job) == ("warning" if succeeded else "critical", 3, "2")
     assert earlier[0].failed_at < problem.failed_since <= outage[-1].failed_at
+
+
+@pytest.mark.parametrize("succeeded", [1, 30], ids=["outage", "warning"])
+@pytest.mark.parametrize(("error_type", "age"), [("ValueError", 30), ("OSError", 600)])
+def test_the_retry_of_a_problem_does_not_grow_when_its_task_recovers(succeeded, error_type, age):
+    outage = [FailedJob(f"{n}", "pay", "default", NOW - (10 + n) * SECOND, "OSError", "") for n in range(6)]
+    stray = FailedJob("stray", "pay", "default", NOW - age * SECOND, error_type, "")
+    recovered = health(Activity(succeeded=succeeded, failed=7), [*outage, stray])
+    for found in (replace(recovered, last_success=NOW - 20 * SECOND), recovered):
+        problem = failing_task(found, Usual(), NOW)
+        assert (problem.jobs, problem.failed_since) == (6, stray.failed_at + 1)

@@ -68,6 +68,7 @@ class ShownSteps:
             rejected={self.name(name) for name in marks.rejected},
             warnings=[self.secrets.text(each) for each in marks.warnings],
             failed=marks.failed and self.name(marks.failed),
+            successes=marks.successes,
         )
 
     def wait(self, wait: Wait) -> Wait:

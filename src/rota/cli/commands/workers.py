@@ -22,6 +22,7 @@ from rota.cli.params import duration
 from rota.model import Filter, JobRow, State, WorkerRow
 from rota.model.states import WorkerRequest
 from rota.model.workers import ResourceUsage
+from rota.rules.explain.phrases import attempts_of
 from rota.rules.options import MAX_INT32
 from rota.rules.queues.pauses import EVERY
 from rota.rules.workers.prefetch import is_starting
@@ -211,7 +212,7 @@ def _job_cells(job: JobRow, names: dict[str, str], now: Micros, items: int | Non
         "job": short_id(job.id),
         "task": job.task if items is None else f"{job.task} ({plural(items, 'item')})",
         "worker": names.get(job.worker or "", job.worker or ""),
-        "attempt": f"{job.attempt}/{job.max_attempts}",
+        "attempt": attempts_of(job, "/"),
         "for": "-" if job.claimed_at is None else "starting" if is_starting(job, now) else elapsed(job.claimed_at, now),
         "progress": _format_progress(job),
     }

@@ -5,11 +5,12 @@ A change of all matching jobs takes one request per step. The form carries its p
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import groupby
 from typing import Any
 
+from msgspec import MsgspecError, json
 from msgspec.structs import replace
 from werkzeug.datastructures import MultiDict
 from werkzeug.exceptions import Forbidden
@@ -21,11 +22,12 @@ from rota.admin import MatchCount, Search, count_jobs, search_jobs
 from rota.admin import jobs as admin_jobs
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change
+from rota.admin.celery_jobs import retry_refusals
 from rota.admin.dependencies.followers import Stranded
-from rota.admin.effects import effects_of
+from rota.admin.effects import Effects, effects_of
 from rota.admin.failures import FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
-from rota.admin.search import count_by_state, oldest_enqueued
+from rota.admin.search import count_by_counters, count_by_state, matches_among, oldest_enqueued
 from rota.admin.secrets import shown_unique_key
 from rota.admin.selection import as_counted, can_change, changeable, ran_since
 from rota.codec.values import brief
@@ -33,7 +35,7 @@ from rota.dashboard import forms, states
 from rota.dashboard.formats import plural
 from rota.dashboard.page import Page, Subject
 from rota.dashboard.urls import local_url
-from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE, SEARCH_SECONDS
+from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE
 from rota.errors import ConfigError, StoreError
 from rota.model import TRANSITIONS, UNFINISHED, Edit, JobRow, State, Transition
 from rota.model.states import WAITING
@@ -45,12 +47,14 @@ STEP_SECONDS = 0.5
 _LATEST: Micros = 250 * 10**15
 """Shortly before the year 9999, after which a time cannot be shown."""
 _SAMPLED = 200
-"""The most jobs that are examined for what else a change would do."""
+"""The most jobs whose errors a confirmation groups one by one."""
+_COUNT_SECONDS = 1.0
+"""How long one request keeps counting jobs and examining their side effects."""
 _SHOWN = 5
 _EARLIER_SECONDS = 1.0
 """How long the failures before a retry's period are counted."""
 _COUNTS = {"seen": "matched", "followers": "revived"} | {
-    name: name for name in ("changed", "spared", "refused", "duplicates", "dependents")
+    name: name for name in ("changed", "spared", "rerunning", "refused", "duplicates", "dependents")
 }
 """The counts of a `BulkChange` that the form carries from step to step, with their fields."""
 _EDIT_FIELDS = ("new_queue", "new_priority", "new_run_at")
@@ -78,7 +82,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         shown["ran"] = [job for job in jobs if job.id in ran]
         jobs = [job for job in jobs if job.id not in ran]
         effects = effects_of(page.store, action, jobs, page.now)
-        jobs = [job for job in jobs if job.id not in effects.refused]
+        jobs = _without_refused(page, jobs, effects)
         shown["oldest"] = min((job.created_at for job in jobs), default=None)
         shown |= {
             "errors": groups_among(page.store, jobs, page.site.redactor),
@@ -89,16 +93,18 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
             "confirm.html", live=False, jobs=jobs, total=len(jobs), skipped=skipped, count=None, effects=effects, **shown
         )
     search = _selection(filters, action)
-    count = _count(page, search, values)
-    jobs = list(count.sample)
-    sampled = count.before is not None or len(jobs) < count.jobs
-    # Jobs beyond the sample may be in any of the states that the search allows.
-    possible = [state for state in map(State, search.states) if sampled and not (search.by_failure or search.due)]
-    effects = effects_of(page.store, action, jobs, page.now, partial=sampled, possible=possible)
+    count, effects = _count(page, action, search, values)
+    total, oldest = count.jobs, count.oldest
+    is_counted = count.before is None
+    sampled = not is_counted or len(count.sample) < total
+    if not is_counted and (known := count_by_counters(page.store, search, page.now)) is not None:
+        total, oldest, is_counted = known, oldest_enqueued(page.store, search), True
+        if action is Transition.EDIT:  # it has no side effects, so nothing is left to examine
+            count = replace(count, before=None)
+    jobs = _without_refused(page, list(count.sample), effects)
     if sampled:
         errors, examined_all = _errors(page, search, jobs)
     else:
-        jobs = [job for job in jobs if job.id not in effects.refused]
         errors = groups_among(page.store, jobs, page.site.redactor)
         examined_all = True
     shown |= {"errors": errors, "examined_all": examined_all, "awaiting": _awaiting(page, jobs)}
@@ -107,15 +113,22 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         live=False,
         jobs=jobs[:_SHOWN],
         count=count,
-        total=count.jobs if sampled else len(jobs),
-        oldest=count.oldest,
+        matched=total if is_counted else None,
+        total=total - effects.refused,
+        oldest=oldest,
         found=",".join(job.id for job in jobs[:PAGE_SIZE]),
-        began=_began(values) if "began" in values else count.began,
+        began=count.began,
+        carried_effects=json.encode(effects).decode(),
         search=search,
         earlier=_count_earlier(page, search, count) if action is Transition.RETRY else (0, True),
         effects=effects,
         **shown,
     )
+
+
+def _without_refused(page: Page, jobs: list[JobRow], effects: Effects) -> list[JobRow]:
+    refused = retry_refusals(page.store, jobs, page.now) if effects.refused else {}
+    return [job for job in jobs if job.id not in refused]
 
 
 def _count_earlier(page: Page, search: Search, count: MatchCount) -> tuple[int, bool]:
@@ -155,8 +168,9 @@ def _awaiting(page: Page, jobs: list[JobRow]) -> set[str]:
     return listening and listening.intersection(read_waits(page.store).by_job())
 
 
-def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
-    """Run the next steps of a count, and return it with the results of the earlier requests and a sample."""
+def _count(page: Page, action: Transition, search: Search, values: Mapping[str, str]) -> tuple[MatchCount, Effects]:
+    """Count and examine the next jobs, and return that with the results of the earlier requests and a sample."""
+    began = _began(values) if "began" in values else page.now
     store = previews(page.store)
     now = page.app.now()
     redactor = page.site.redactor
@@ -165,19 +179,28 @@ def _count(page: Page, search: Search, values: Mapping[str, str]) -> MatchCount:
     before = forms.cursor(values)
     ids = forms.found_ids(values, PAGE_SIZE)
     sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
-    times = [forms.integer(values, "oldest")]
-    deadline = monotonic() + (SEARCH_SECONDS if scanned else 0)
-    while True:
-        step = count_jobs(store, search, before=before, now=now, redactor=redactor)
-        jobs, scanned, before, sample = jobs + step.jobs, scanned + step.scanned, step.before, [*sample, *step.sample]
-        times.append(step.oldest)
-        if before is None or monotonic() >= deadline:
-            break
-    if jobs and not scanned:  # the number came from counters
-        sample = search_jobs(store, search, limit=_SAMPLED, now=now).jobs
-        times = [oldest_enqueued(store, search)] if len(sample) < jobs else [job.created_at for job in sample]
-    oldest = min((time for time in times if time is not None), default=None)
-    return MatchCount(jobs, scanned, before, step.began, sample[:_SAMPLED], oldest)
+    oldest = forms.integer(values, "oldest")
+    try:
+        effects = json.decode(values.get("effects") or "{}", type=Effects)
+    except MsgspecError as error:
+        raise ConfigError("the count cannot be continued: start it again from the job list") from error
+    deadline = monotonic() + _COUNT_SECONDS
+
+    def matches() -> Iterator[JobRow]:
+        nonlocal jobs, scanned, before, oldest
+        while True:
+            step = search_jobs(store, search, limit=admin_jobs.BATCH_SIZE, before=before, now=now, redactor=redactor)
+            jobs, scanned, before = jobs + len(step.jobs), scanned + step.scanned, step.before
+            sample.extend(step.jobs[: max(0, _SAMPLED - len(sample))])
+            for job in step.jobs:
+                oldest = min(oldest or job.created_at, job.created_at)
+                yield job
+            if before is None or monotonic() >= deadline:
+                return
+
+    selected = partial(matches_among, store, search, now=now, redactor=redactor)
+    effects += effects_of(page.store, action, matches(), page.now, selected)
+    return MatchCount(jobs, scanned, before, began, sample, oldest), effects
 
 
 def current_jobs(page: Page) -> list[Subject]:

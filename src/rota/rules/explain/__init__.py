@@ -24,7 +24,7 @@ from rota.rules.explain.occupancy import (
     timeout_of,
     unserved_remedy,
 )
-from rota.rules.explain.phrases import format_time, rough_duration
+from rota.rules.explain.phrases import attempts_of, format_time, rough_duration
 from rota.rules.explain.waits import Wait, wait_sentences
 from rota.rules.limits.status import LimitPause, LimitStatus, burst_phrase
 from rota.rules.outcomes import UNKNOWN_TASK_REMEDY
@@ -313,7 +313,7 @@ def _last_attempt(job: JobRow) -> str:
         return ""
     if not job.attempt:  # after a release or a manual retry, which the row does not tell apart
         return f"It was requeued after: {job.reason}{'' if job.reason.endswith('?') else '.'}"
-    return f"Its last attempt ended with: {job.reason} (attempts so far: {job.attempt} of {job.max_attempts})."
+    return f"Its last attempt ended with: {job.reason} (attempts so far: {attempts_of(job)})."
 
 
 def _paused(pause: PauseRow, now: Micros) -> str:
@@ -444,7 +444,7 @@ def _running(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     since = "" if job.claimed_at is None else f" for {rough_duration(max(0, now - job.claimed_at))}"
     status = "is starting" if is_starting(job, now) else f"has been running{since}"
     worker = _worker_of(job, workers)
-    text = f"It {status} on {_describe_worker(job, worker)}, attempt {job.attempt} of {job.max_attempts}."
+    text = f"It {status} on {_describe_worker(job, worker)}, attempt {attempts_of(job)}."
     if worker is None or worker.lease_until > now:
         return text
     late = rough_duration(now - worker.lease_until)
@@ -490,9 +490,7 @@ def _what_ends_it(
 def _orphaned(job: JobRow, now: Micros, workers: Sequence[WorkerRow]) -> str:
     """Describe a running job in a locked store. Its worker's lease has expired, or the store could not have been locked."""
     since = "" if job.claimed_at is None else f"{rough_duration(max(0, now - job.claimed_at))} ago "
-    began = (
-        f"It began {since}on {_describe_worker(job, _worker_of(job, workers))}, attempt {job.attempt} of {job.max_attempts}."
-    )
+    began = f"It began {since}on {_describe_worker(job, _worker_of(job, workers))}, attempt {attempts_of(job)}."
     return f"{began} That worker's lease expired before the transfer: the first worker on the target will rescue the job."
 
 
@@ -511,7 +509,7 @@ def _finished(job: JobRow, now: Micros) -> str:
         else f" {rough_duration(max(0, now - job.finished_at))} ago, at {format_time(job.finished_at)}"
     )
     started = not job.expired
-    attempt = f", on attempt {job.attempt} of {job.max_attempts}" if job.attempt and started else ""
+    attempt = f", on attempt {attempts_of(job)}" if job.attempt and started else ""
     ran = "" if job.took is None or not started else f", after {rough_duration(job.took)}"
     reason = "" if job.reason is None else f"{', but' if job.state is State.SUCCEEDED else ':'} {job.reason}"
     verb = "was cancelled" if job.state is State.CANCELLED else str(job.state)

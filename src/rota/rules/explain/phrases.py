@@ -1,9 +1,28 @@
-"""Times and durations as explanations and problems write them."""
+"""Times, durations and attempts as explanations and problems write them."""
 
 from __future__ import annotations
 
+import re
+
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota._utils.durations import format_duration
+from rota.codec.previews import TruncatedJson
+from rota.model import JobRow
+from rota.model.jobs import CELERY_ENVELOPE
+
+_CELERY_START = re.compile(r'\{"id":"[^"]*","args":')
+
+
+def attempt_limit(job: JobRow) -> int | None:
+    """Return the job's `max_attempts`, or `None` for a Celery task, which runs again only if its own code retries it."""
+    may_have_message = isinstance(job.args, TruncatedJson) or f'"{CELERY_ENVELOPE}"' in str(job.args)
+    return None if may_have_message and _CELERY_START.match(str(job.args)) else job.max_attempts
+
+
+def attempts_of(job: JobRow, separator: str = " of ") -> str:
+    """Return the job's attempts so far with their limit, such as "2 of 5"."""
+    limit = attempt_limit(job)
+    return str(job.attempt) if limit is None else f"{job.attempt}{separator}{limit}"
 
 
 def format_time(micros: Micros) -> str:

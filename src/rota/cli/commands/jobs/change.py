@@ -16,6 +16,7 @@ from rota._utils.ids import is_id
 from rota.admin.arguments import edited_job, fields_of_job, retry_edited
 from rota.admin.audit import PAST_TENSE
 from rota.admin.bulk import BulkChange, Change
+from rota.admin.celery_jobs import retry_refusals
 from rota.admin.dependencies.followers import cancelled_again
 from rota.admin.search import Search, all_matches
 from rota.admin.selection import can_change, changeable
@@ -349,8 +350,10 @@ def _print_dry_run(app: Rota, change: Change, ids: Sequence[str], as_json: bool)
     rows = previews(app._core.callers_store).get([id for id in ids if is_id(id)])
     states = {row.id: row.state for row in rows}
     allowed = {row.id: row for row in rows if can_change(transition, row)}
-    for id in show_effects(app, change, list(allowed.values())).refused:
-        del allowed[id]
+    show_effects(app, change, allowed.values())
+    if transition is Transition.RETRY:
+        for id in retry_refusals(app._core.callers_store, allowed.values(), app.now()):
+            del allowed[id]
     if change.followers:
         preview_followers(app, {id: states[id] for id in allowed}, as_json)
         return

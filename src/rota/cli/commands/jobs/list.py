@@ -17,7 +17,7 @@ from rota._utils.durations import format_duration
 from rota._utils.formats import elapsed, plural
 from rota.admin.audit import records_of_job
 from rota.admin.batches import last_call
-from rota.admin.celery_jobs import retry_refusals
+from rota.admin.celery_jobs import later_task_ids, retry_refusals
 from rota.admin.jobs import filter_by, find
 from rota.admin.keys import is_replaced, key_of
 from rota.admin.messages.inbox import Unread, unread_of
@@ -65,6 +65,7 @@ from rota.model.context_facts import SCHEDULE, without_bookkeeping
 from rota.model.legacy_causes import cancelled_by, cause_of
 from rota.model.signal_waits import SignalWait
 from rota.rules.explain import retry_command
+from rota.rules.explain.phrases import attempts_of
 from rota.rules.workers.prefetch import is_starting
 from rota.stores.base import Store
 from rota.stores.previews import cut_job, previews
@@ -215,7 +216,7 @@ def _cells(row: JobRow, now: Micros, waits: list[SignalWait], tags: dict[str, st
         "status": Cell("cancelling" if row.cancelling else row.state, COLOURS[row.state]),
         "task": row.task,
         "queue": row.queue,
-        "attempt": f"{row.attempt}/{row.max_attempts}",
+        "attempt": attempts_of(row, "/"),
         "when": job_timing(row, now),
         "what": "".join(f"[{name}={value}] " for name, value in tags.items()) + (awaited or "") + _details(row),
     }
@@ -323,6 +324,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
             "expects": {name: str(kind) for name, kind in marks.expected.items()},
             "unread": [{"name": name, "value": decode_payload(text)} for name, text in unread.messages],
             "warnings": marks.warnings,
+            "earlier_successes": [each.time.isoformat() for each in marks.successes.values()],
             "changes": [audit_record(each) for each in changes],
             "call": call_record(call),
             "lasting_key": None if lasting is None else key_record(replace(lasting, key=secrets.key(lasting.key))),
@@ -341,6 +343,8 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     advice = (
         f"cannot be retried: {refusal}" if refusal else f"{with_program(retry, app._core.program())}  (after fixing the cause)"
     )
+    if not refusal and later_task_ids(row):
+        advice += "; this also runs the later steps of its Celery chain or chord"
     _print_job(shown, marks.warnings, names, now, advice, secrets.parameters())
     if lasting is not None:
         _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")
@@ -351,8 +355,12 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     _print_unread(unread)
     for index, record in enumerate(changes):
         _print_field("" if index else "changes", f"{iso_timestamp(record.at)}  {record.user} {record.description}")
-    for each in attempts:
-        _print_attempt(each, names)
+    recorded = {each.claim: each for each in attempts}
+    for run in sorted({*recorded, *marks.successes}):
+        if success := marks.successes.get(run):
+            echo(f"\nattempt {success.attempt}: succeeded, at {success.time.isoformat()}, and the job was retried")
+        else:
+            _print_attempt(recorded[run], names)
 
 
 def _print_job(
@@ -375,7 +383,7 @@ def _print_job(
         _print_field("debounced", f"arguments replaced {row.replaced} {'time' if row.replaced == 1 else 'times'}")
     if row.held_by is not None:
         _print_field("held by", f"{row.held_by[0]}{f', key {row.held_by[1]}' if row.held_by[1] else ''}")
-    _print_field("attempts", f"{row.attempt} of {row.max_attempts}")
+    _print_field("attempts", attempts_of(row))
     if row.blocked:
         _print_field("waits for", plural(row.waits) if row.waits else "a signal")
     timestamps = {
