@@ -34,15 +34,18 @@ def sign_up(session: Session, letters: Letters, *, name: str, email: str, digest
         with session.begin_nested():
             session.add(account)
     except IntegrityError:
-        account = _of_address(session, email)
+        _sign_up_again(session, letters, SignUp(name=name, email=email, password=digest, signed_up_at=now))
     else:
         letters.confirm(session, account)
-        return
+
+
+def _sign_up_again(session: Session, letters: Letters, further: SignUp) -> None:
+    account = _of_address(session, further.email)
     if account.confirmed_at is not None:
         letters.already(session, account)
         return
-    session.execute(delete(SignUp).where(SignUp.signed_up_at < now - LIFETIMES["confirm"]))
-    further = SignUp(account_id=account.id, name=name, email=email, password=digest, signed_up_at=now)
+    session.execute(delete(SignUp).where(SignUp.signed_up_at < further.signed_up_at - LIFETIMES["confirm"]))
+    further.account_id = account.id
     session.add(further)
     session.flush()
     letters.confirm(session, account, further.id)
