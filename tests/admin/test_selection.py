@@ -174,7 +174,8 @@ def test_a_celery_step_shows_no_limit_of_attempts_and_says_that_its_retry_runs_t
         raise ValueError
 
     embed = json.dumps({"chain": [{"task": "save", "options": {"task_id": "next"}}]})
-    job = app.named("step").using(max_attempts=4).enqueue(id="one", args=[], secret_envelope=json.dumps({"embed": embed}))
+    envelope = json.dumps({"embed": embed})
+    job = app.named("step").using(max_attempts=4).enqueue(id="one", args=["x" * 100_000], secret_envelope=envelope)
     app.drain()
     client = client_of(app)
     shown = [run(app, "jobs", "show", job.id), text(client.get(f"/jobs/{job.id}"))]

@@ -6,17 +6,15 @@ import re
 
 from rota._utils.clock import SECOND, Micros, to_datetime
 from rota._utils.durations import format_duration
-from rota.codec.previews import TruncatedJson
 from rota.model import JobRow
-from rota.model.jobs import CELERY_ENVELOPE
 
 _CELERY_START = re.compile(r'\{"id":"[^"]*","args":')
+"""How the arguments of a Celery job begin. A preview may lack their end, which has the message."""
 
 
 def attempt_limit(job: JobRow) -> int | None:
     """Return the job's `max_attempts`, or `None` for a Celery task, which runs again only if its own code retries it."""
-    may_have_message = isinstance(job.args, TruncatedJson) or f'"{CELERY_ENVELOPE}"' in str(job.args)
-    return None if may_have_message and _CELERY_START.match(str(job.args)) else job.max_attempts
+    return None if _CELERY_START.match(str(job.args)) else job.max_attempts
 
 
 def attempts_of(job: JobRow, separator: str = " of ") -> str:

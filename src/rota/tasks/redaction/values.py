@@ -18,7 +18,6 @@ from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.context_facts import METADATA
-from rota.model.jobs import CELERY_ENVELOPE as CELERY_ENVELOPE
 from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden, without_type_tags
 from rota.tasks.declaration.keys import FairKey, UniqueKey
@@ -29,6 +28,8 @@ SECRET_WORDS = (
     *(*SHORT_SECRET_WORDS, "secret", "token", "credential", "authorization", "cookie"),
     *("api_key", "access_key", "private_key", "session_id", "card_number"),
 )
+CELERY_ENVELOPE = "secret_envelope"
+"""The argument of a Celery job that has its raw message."""
 REDACTED = Hidden("[redacted]")
 TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
