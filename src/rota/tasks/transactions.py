@@ -123,13 +123,13 @@ class OpenTransaction:
                 await self._wait_for_kept_connection(each)
             if self._takes_turns():
                 await self._turn.wait(blocking=not may_await)
-            if (guard := self._work.guard) is not None:
-                await guard.before_open(self._declared, blocking=not may_await)
+            if (watcher := self._work.watcher) is not None:
+                await watcher.before_open(self._declared, blocking=not may_await)
             self._entered = await Entered.enter(manager, is_async=is_async)
             self.value = self._entered.value
             await self._begin(is_async=is_async)
-            if guard is not None:
-                await guard.opened(self._keeps_snapshot)
+            if watcher is not None:
+                await watcher.opened(self._keeps_snapshot)
         except BaseException as error:
             await self.close(error, None)
             django_errors = sys.modules.get("django.core.exceptions")
@@ -193,8 +193,8 @@ class OpenTransaction:
             self.value = self._entered = self._connection = self._savepoint_adapter = None
             if self._abort is not None:
                 self._abort.close()
-            if self._work.guard is not None:
-                await self._work.guard.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
+            if self._work.watcher is not None:
+                await self._work.watcher.closed(committed=self._state is _State.COMMITTED, blocking=not self._may_await)
 
     async def _keeps_snapshot(self) -> bool:
         if not self.joins or self._connection is None or self._store is None:

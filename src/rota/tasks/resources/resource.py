@@ -145,6 +145,8 @@ class Transaction(Resource[T]):
         """Whether the latest transaction was in another database than the store."""
         self.announced: set[str] = set()
         """The guarantees that this process has logged."""
+        self.needs_shield: dict[str, bool] = {}
+        """By task name, whether Rota's own writes can conflict with the transaction. A missing task counts as true."""
 
     if not TYPE_CHECKING:
 
