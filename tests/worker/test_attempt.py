@@ -84,7 +84,6 @@ def test_each_module_assigns_only_the_attempt_fields_of_its_own_feature() -> Non
         ("execution/attempt_error.py", "context"),
         ("execution/attempt_error.py", "error"),
         ("execution/batches/items.py", "batch"),
-        ("execution/batches/items.py", "call_log"),
         ("execution/perform.py", "control"),
         ("execution/perform.py", "thread_or_task"),
         ("execution/stacks.py", "stack_sample"),

@@ -174,7 +174,7 @@ def test_of_the_jobs_that_missed_their_start_the_first_in_line_get_the_free_slot
     first, second = missed(worker, 2)
     claims.exchange(CHANNEL, worker.id)
     worker.sleep(0.01)
-    assert (worker.started, first.stop, first.reservation.misses) == ([first], None, 1)
+    assert (worker.started, first.stop, first.rate_use.reservation.misses) == ([first], None, 1)
     assert claims.sent[0][0] == [(second, Released("it missed its start time under a rate limit", keeps_position=True))]
 
 
@@ -262,7 +262,7 @@ def test_after_a_missed_start_a_job_pays_its_cost_again_only_where_its_start_has
     attempt.reserve(Reservation(rates=(("lapsed", ""), ("paid", "")), start_by=0.0, misses=0, paid_until=paid_until))
     claims.exchange(CHANNEL, worker.id)
     assert [(row.name, row.used) for row in worker.store.partitions()] == [("lapsed", 5)]
-    assert attempt.reservation.paid_until["paid"] == paid_until["paid"]
+    assert attempt.rate_use.reservation.paid_until["paid"] == paid_until["paid"]
 
 
 def test_a_missed_job_that_has_paid_all_its_rates_reserves_no_further_start(parts):

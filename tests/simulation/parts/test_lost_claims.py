@@ -60,7 +60,7 @@ def test_after_an_outage_an_outcome_is_sent_only_if_its_steps_are_still_stored(p
 def test_an_outcome_that_is_written_singly_is_dropped_if_its_last_step_is_lost(parts):
     worker = parts()
     [attempt] = worker.claim()
-    attempt.last_step = "pay"
+    attempt.set_last_step("pay")
     worker.completer.add((attempt, SUCCEEDED))
     worker.completer.write_singly(worker.id)
     assert (worker.row(attempt).state, worker.row(attempt).reason) == (State.QUEUED, DIVERGED_REASON)

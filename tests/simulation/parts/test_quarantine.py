@@ -139,7 +139,7 @@ def test_a_suspect_runs_alone_from_the_write_of_the_previous_outcome_to_that_of_
         worker.sleep(0.2)
         if after == suspect and "rate" in options:  # its reserved start has passed
             [attempt] = worker.slots.in_flight
-            assert attempt.reservation.start_by < monotonic()
+            assert attempt.rate_use.reservation.start_by < monotonic()
         assert running(worker) == [after]
 
 

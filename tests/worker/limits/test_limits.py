@@ -459,7 +459,7 @@ def test_a_fast_rate_gets_no_refund_because_its_later_start_times_are_reserved_a
     def send() -> bool:
         attempt = attempt_of(current_job())
         decline_start(attempt)
-        return attempt.reservation.is_declined
+        return attempt.rate_use.reservation.is_declined
 
     with working(app):
         assert send.enqueue().wait(PATIENCE).result() is False

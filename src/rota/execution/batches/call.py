@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections import Counter
 from collections.abc import Sequence
-from typing import Generic, TypeVar
+from typing import Any, Generic, TypeVar
 
+from msgspec import Struct
+
+from rota.execution.logs.batch_calls import CallLog
 from rota.model import (
     Outcome,
 )
@@ -34,3 +37,15 @@ class BatchCall(Generic[A]):
         self.values: list[object] = []
         self.argument: list[object] = []
         """The function's copy of `values`, which it may change."""
+
+
+class BatchState(Struct, Generic[A], frozen=True):
+    """What an attempt has as the leader of a batch's call."""
+
+    call: BatchCall[A] | None = None
+    """The call, until it has ended."""
+    log: CallLog | None = None
+    """What is stored about the call. It stays after the call has ended."""
+
+
+NO_BATCH: BatchState[Any] = BatchState()

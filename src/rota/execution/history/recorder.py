@@ -217,8 +217,8 @@ class HistoryRecorder:
                     numbers = second.timed[queue, task, kind]
                 start = started // 1000 if now is None else now - end.took
                 numbers += (start, end.took, job.due)
-                if attempt.call_log is not None:
-                    second.calls[queue, task, type(end.outcome)].append(attempt.call_log.size)
+                if attempt.batch.log is not None:
+                    second.calls[queue, task, type(end.outcome)].append(attempt.batch.log.size)
             self._buffered += len(completions)
             if self._buffered >= _MAX_BUFFERED:
                 self.due.set()

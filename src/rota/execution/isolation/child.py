@@ -311,9 +311,11 @@ class Child:
                 setting = messages.Setting(
                     source_of(task), attempt.worker, LogSettings.current(), task.log_mode, task.strict_steps
                 )
-                others = [each.job for each in attempt.others if attempt.batch and each.job.id not in attempt.batch.outcomes]
+                others = [
+                    each.job for each in attempt.others if attempt.batch.call and each.job.id not in attempt.batch.call.outcomes
+                ]
                 changed = None if setting == self._setting else setting
-                request = messages.RunJob(attempt.job_as_of_now(), changed, others, given, attempt.reservation, attempt.units)
+                request = messages.RunJob(attempt.job_as_of_now(), changed, others, given, attempt.rate_use)
                 self._ready = False
                 self._jobs += 1
                 self._write(request)
@@ -514,8 +516,8 @@ def mirror(attempt: Attempt, change: messages.Change) -> None:
         case messages.QueueAwaited(queue):
             attempt.note_wait(queue)
         case messages.ItemsEnded(outcomes):
-            if attempt.batch is not None:
-                attempt.batch.outcomes.update(outcomes)
+            if attempt.batch.call is not None:
+                attempt.batch.call.outcomes.update(outcomes)
         case messages.HooksCalled():
             attempt.note_hooks()
         case messages.SentryScopeExported(scope):

@@ -100,8 +100,7 @@ class _ForwardingAttempt(Attempt):
 
     def take_start(self, request: messages.RunJob) -> None:
         """Take over the start time and the units that the worker has reserved under rate limits."""
-        self.reservation = request.reservation
-        self.units = request.units
+        self.rate_use = request.rate_use
 
     def report(self, message: messages.Report) -> None:
         self._send(self.job.id, message)
@@ -110,8 +109,8 @@ class _ForwardingAttempt(Attempt):
         """Send what the worker has yet to learn about the attempt, and then its outcome."""
         if self.log is not None:
             self.log.flush()
-        if self.batch is not None:
-            self.report(messages.ItemsEnded(self.batch.outcomes))
+        if self.batch.call is not None:
+            self.report(messages.ItemsEnded(self.batch.call.outcomes))
         # The code that this process has loaded may be of another version.
         if self.stop == MISSED or not (self.may_have_run or self.wrapped):
             self.report(messages.DidNotRun())
@@ -392,7 +391,7 @@ class _JobLoop:
             send(job.id, messages.ErrorRaised(describe_error(error)))
             send(job.id, messages.LoadFailed(failure_of(error)))
             return
-        if request.reservation is not None and monotonic() > request.reservation.start_by:
+        if (reservation := request.rate_use.reservation) is not None and monotonic() > reservation.start_by:
             # A late job asks the store for another start time. Opening the store must not use up the job's timeout.
             with suppress(RotaError):
                 _ = task.client.app.store

@@ -10,7 +10,7 @@ from rota._utils.clock import Micros
 from rota.codec.remote_errors import RemoteError
 from rota.execution.attempt_error import StepTimeout
 from rota.execution.isolation.task_loader import TaskSource
-from rota.execution.limits.rates import Reservation, Units
+from rota.execution.limits.rates import RateUse, Reservation
 from rota.execution.logs.relay import LogSettings, RecordData
 from rota.execution.secrets import Seen
 from rota.execution.stacks import Stack
@@ -38,10 +38,8 @@ class RunJob(Struct, frozen=True):
     """The other items of the job's batch."""
     given: object
     """What the pool's `around_job` has yielded."""
-    reservation: Reservation | None
-    """The job's start time under rate limits. All processes of a machine share the `monotonic` clock."""
-    units: Units
-    """What the job has paid to its rate limits."""
+    rate_use: RateUse
+    """The job's start time and payments under rate limits. All processes of a machine share the `monotonic` clock."""
 
 
 class Stop(Struct, frozen=True):

@@ -52,9 +52,10 @@ class Reservation(Struct, frozen=True):
         return [name for name, until in self.paid_until.items() if at < until]
 
 
-class Units(Struct, frozen=True):
-    """The cost of an attempt, by limit name, where it differs from the estimate of its claim."""
+class RateUse(Struct, frozen=True):
+    """An attempt's start time under rate limits, and its costs by limit name where they differ from its claim's estimate."""
 
+    reservation: Reservation | None = None
     spent: Mapping[str, int] | None = None
     """What the task function reported."""
     paid: Mapping[str, int] | None = None
@@ -66,7 +67,7 @@ class Units(Struct, frozen=True):
         return self.paid is not None and 0 in self.paid.values()
 
 
-NO_UNITS = Units()
+NO_RATE_USE = RateUse()
 
 
 def check_spendable(task: Task[..., Any, Any], name: str) -> None:

@@ -16,10 +16,9 @@ from rota.stores.base.steps import JournalStore, has_links
 class CheckedAttempt(Protocol):
     """The parts of `Attempt` through which the last check travels with the outcome."""
 
-    last_step: str | None
-
     @property
     def monitor(self) -> object: ...
+    def set_last_step(self, name: str | None) -> None: ...
 
 
 class ReadSet:
@@ -74,7 +73,7 @@ class ReadSet:
             return False
         if "checked_outcomes" not in getattr(self._store(), "capabilities", ()):  # eager mode has none
             return False
-        attempt.last_step = known[0].name
+        attempt.set_last_step(known[0].name)
         return True
 
     def advance(self, known: Iterable[Link], last: Link) -> None:
