@@ -2,7 +2,6 @@
 
 import asyncio
 import threading
-import time
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import suppress
 from dataclasses import dataclass, field
@@ -10,6 +9,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from rota import JobFailed, NotSupported, Rota, Snooze, current_job
+from rota.execution.steps.order import Order
 from rota.execution.steps.replay import Replay
 from rota.testing import Clock, drain_through, replay_after_each_step
 from support.workers import eventually, working
@@ -27,6 +27,29 @@ def impatient(monkeypatch):
     monkeypatch.setattr(Replay, "timeout", 0.1)
 
 
+@pytest.fixture
+def held(monkeypatch):
+    """An event that is set whenever a call of a step has to wait for its turn."""
+    event = threading.Event()
+    pause = Order.pause
+
+    def noting(order, waiter):
+        if seconds := pause(order, waiter):
+            event.set()
+        return seconds
+
+    monkeypatch.setattr(Order, "pause", noting)
+    return event
+
+
+async def until(event):
+    assert await asyncio.to_thread(event.wait, 30)
+
+
+async def until_cancelled():
+    await asyncio.sleep(3600)
+
+
 def finish(app, job):
     drain_through(app, days=1)
     return job.refresh()
@@ -40,17 +63,19 @@ def is_replay():
     return current_job().excused > 0
 
 
-def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed):
+def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed, held):
     @timed.task(keep_result=True, strict_steps=True)
     async def order() -> list[str]:
         job = current_job()
-        won = asyncio.Event()
+        begun, won = asyncio.Event(), asyncio.Event()
+        held.clear()
 
         async def fast() -> str:
-            await asyncio.sleep(0.1)
+            await (until(held) if is_replay() else begun.wait())
             return await job.astep("fast", str, "fast")
 
         async def slow() -> str:
+            begun.set()
             await won.wait()
             return "slow"
 
@@ -64,7 +89,7 @@ def test_a_race_keeps_its_winner_whatever_the_task_awaits_before_the_step(timed)
     assert finish(timed, order.enqueue()).result() == ["fast"]
 
 
-def test_a_race_between_two_retried_steps_keeps_its_winner(timed):
+def test_a_race_between_two_retried_steps_keeps_its_winner(timed, held):
     runs, called = [], []
 
     def call(name: str, fails: bool = False) -> str:
@@ -78,19 +103,25 @@ def test_a_race_between_two_retried_steps_keeps_its_winner(timed):
         job = current_job()
         runs.append(job.attempt)
 
-        async def leg(name: str, delay: float) -> str:
-            await asyncio.sleep(delay)
+        async def leg(name: str) -> str:
+            if name == "loser" and len(runs) == 2:
+                await until_cancelled()
+            if name == "winner" and len(runs) > 2:
+                await until(held)  # the loser comes first in the replay
             return await job.astep(name, call, name)
 
         async def fail_once(name: str) -> None:
-            steps = job.astep(name, call, name, fails=True), job.astep(f"beside {name}", asyncio.sleep, 0.01)
-            error, _ = await asyncio.gather(*steps, return_exceptions=True)
+            async def outlast() -> None:
+                await asyncio.wait([failing])
+
+            failing = asyncio.create_task(job.astep(name, call, name, fails=True))
+            error, _ = await asyncio.gather(failing, job.astep(f"beside {name}", outlast), return_exceptions=True)
             if isinstance(error, Exception):
                 raise error
 
         await fail_once("before")
-        delays = {"winner": 0, "loser": 60} if len(runs) == 2 else {"winner": 0.1, "loser": 0}
-        tasks = [asyncio.create_task(leg(name, delay)) for name, delay in delays.items()]
+        held.clear()
+        tasks = [asyncio.create_task(leg(name)) for name in ("winner", "loser")]
         done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         for task in rest:
             task.cancel()
@@ -115,14 +146,14 @@ def test_a_race_beside_a_retried_step_does_not_succeed_with_another_winner(timed
         job = current_job()
         runs.append(job.attempt)
 
-        async def leg(name: str, delay: float) -> str:
+        async def leg(name: str) -> str:
             await asyncio.wait([beside])
-            await asyncio.sleep(delay)
+            if name != ("winner" if len(runs) == 1 else "loser"):
+                await until_cancelled()
             return await job.astep(name, str, name)
 
         beside = asyncio.create_task(job.astep("beside", flaky))
-        delays = {"winner": 0, "loser": 60} if len(runs) == 1 else {"winner": 60, "loser": 0}
-        tasks = [asyncio.create_task(leg(name, delay)) for name, delay in delays.items()]
+        tasks = [asyncio.create_task(leg(name)) for name in ("winner", "loser")]
         done, rest = await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
         for task in rest:
             task.cancel()
@@ -135,42 +166,55 @@ def test_a_race_beside_a_retried_step_does_not_succeed_with_another_winner(timed
     assert "skipped the saved step 'winner'" in job.reason
 
 
-def test_a_race_in_threads_keeps_its_winner(timed, patient_handover):
-    won = threading.Event()
+def test_a_race_in_threads_keeps_its_winner(timed, patient_handover, held):
+    begun, won = threading.Event(), threading.Event()
+
+    def slow() -> str:
+        begun.set()
+        return str(won.wait(30))
 
     @timed.task(keep_result=True, strict_steps=True)
     def order() -> str:
         job = current_job()
+        first = held if is_replay() else begun
+        held.clear()
 
         def fast() -> str:
-            time.sleep(0.05)
+            assert first.wait(30)
             result = job.step("fast", str, "fast")
+            held.clear()
             won.set()
-            time.sleep(0.05)  # the other step must not return meanwhile
+            assert held.wait(30)  # the other step must not return meanwhile
             return result
 
-        winner = race(lambda: job.step("slow", lambda: str(won.wait(30))), fast)
+        winner = race(lambda: job.step("slow", slow), fast)
         job.sleep("wait", 60)
         return winner
 
     assert finish(timed, order.enqueue()).result() == "fast"
 
 
-def test_a_hedged_call_is_replayed_with_its_hedge_and_the_loser_is_not_called_again(timed):
+def test_a_hedged_call_is_replayed_with_its_hedge_and_the_loser_is_not_called_again(timed, held):
     calls = []
 
     @timed.task(keep_result=True, strict_steps=True)
     async def ask() -> bool:
         job = current_job()
-        hedged = asyncio.Event()
+        begun, hedged = asyncio.Event(), asyncio.Event()
+        held.clear()
+
+        async def first() -> None:
+            begun.set()
+            await hedged.wait()
 
         async def second() -> None:
             calls.append("second")
             hedged.set()
-            await asyncio.sleep(30)
+            await until_cancelled()
 
-        tasks = [asyncio.create_task(job.astep("first", hedged.wait))]
-        if not (await asyncio.wait(tasks, timeout=0.05))[0]:
+        tasks = [asyncio.create_task(job.astep("first", first))]
+        await (until(held) if is_replay() else begun.wait())
+        if not tasks[0].done():
             tasks.append(asyncio.create_task(job.astep("second", second)))
             await tasks[0]
             tasks[1].cancel()
@@ -180,19 +224,25 @@ def test_a_hedged_call_is_replayed_with_its_hedge_and_the_loser_is_not_called_ag
     assert (finish(timed, ask.enqueue()).result(), calls) == (True, ["second"])
 
 
-def test_a_timeout_does_not_end_a_saved_step_that_waits_for_its_turn(timed):
+def test_a_timeout_does_not_end_a_saved_step_that_waits_for_its_turn(timed, held):
     @timed.task(keep_result=True, strict_steps=True)
     async def both() -> list[int]:
         job = current_job()
+        limit = asyncio.timeout(None)
+        held.clear()
 
         async def early() -> int:
-            await asyncio.sleep(0.3 if is_replay() else 0)
+            if is_replay():
+                await until(held)
+                limit.reschedule(0)
+                await asyncio.sleep(0)  # the timeout's callback runs first
+                assert limit.expired()
             return await job.astep("early", int, 1)
 
         async def late() -> int:
             if not is_replay():
                 await first
-            async with asyncio.timeout(0.05 if is_replay() else 30):
+            async with limit:
                 return await job.astep("late", int, 2)
 
         results = await asyncio.gather(first := asyncio.create_task(early()), late())
@@ -341,8 +391,14 @@ def test_a_saved_step_is_reported_although_the_replay_only_missed_its_beginning(
     @timed.task(strict_steps="off")
     async def crawl() -> None:
         job = current_job()
-        slow = [] if is_replay() else [job.astep("slow", asyncio.sleep, 0.05)]
-        await asyncio.gather(*slow, job.astep("fast", int))
+        returned = asyncio.Event()
+
+        async def fast() -> None:
+            await job.astep("fast", int)
+            returned.set()
+
+        slow = [] if is_replay() else [job.astep("slow", returned.wait)]
+        await asyncio.gather(*slow, fast())
         await job.asleep("wait", 60)
 
     assert warnings(finish(timed, crawl.enqueue())) == [
@@ -357,7 +413,7 @@ def test_a_step_that_is_not_cancelled_again_fails_the_job(timed, impatient):
 
         async def ship() -> None:
             limit.reschedule(0)
-            await asyncio.sleep(30)
+            await until_cancelled()
 
         with suppress(Exception):
             async with asyncio.timeout(None) as limit:
