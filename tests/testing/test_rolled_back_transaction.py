@@ -112,6 +112,23 @@ def test_a_transaction_after_a_committed_change_is_not_joined(app: Rota) -> None
     assert app.schedules() == []
 
 
+@pytest.mark.parametrize("app", ["postgres"], indirect=True)
+def test_a_change_keeps_no_assertion_from_the_jobs_of_other_connections(app: Rota) -> None:
+    sync = app.task(name="sync")(lambda: None)
+
+    async def check() -> None:
+        async with await psycopg.AsyncConnection.connect(database(app)) as other:
+            await sync.using(connection=other).asave_schedule(Every("10min"))
+            assert_nothing_enqueued(app)
+            with connect(app) as connection:
+                sync.using(connection=connection).enqueue()
+                assert_enqueued(sync)
+                connection.rollback()
+            await other.rollback()
+
+    asyncio.run(check())
+
+
 def test_async_jobs_run_with_sessions_of_their_own(app: Rota) -> None:
     sessions = async_sessionmaker(join_transaction_mode="create_savepoint")
 

@@ -42,4 +42,5 @@ def test_redis_samples_held_jobs_and_finds_those_that_are_not_paused(customers, 
     [exact] = unfinished_counts(customers.store)
     assert (exact.jobs, exact.paused) == (32, 30)
     assert customers.store.sample_counts() == unfinished_counts(customers.store, may_sample=True) == [exact]
-    assert isinstance(customers.store.retrying(100), Partial)
+    assert isinstance(customers.store.sample_retrying(100), Partial)
+    assert not isinstance(customers.store.retrying(100), Partial)  # a health check reads this

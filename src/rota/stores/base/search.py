@@ -96,6 +96,10 @@ class SearchOperations(Protocol):
     def failures(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` failed jobs, most recently failed first."""
 
+    def sample_retrying(self, limit: int) -> list[FailedJob]:
+        """Like `retrying`, for a display that refreshes often. It may examine only a sample of the partitions' held jobs."""
+        return self.retrying(limit)
+
     @abstractmethod
     def retrying(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` waiting jobs whose last attempt failed and that have not been retried by hand since.

@@ -44,12 +44,18 @@ class RedisFailures(RedisFeature):
 
     def retrying(self, limit: int) -> list[FailedJob]:
         """Return up to `limit` retrying jobs. The result is a `Partial` if some waiting jobs were not examined."""
+        return self._retrying_within(limit, waitlists=max(limit, MAX_PER_SCRIPT))
+
+    def sample_retrying(self, limit: int) -> list[FailedJob]:
+        return self._retrying_within(limit, waitlists=MAX_SAMPLED)
+
+    def _retrying_within(self, limit: int, waitlists: int) -> list[FailedJob]:
+        """Each key of a limit has held waitlists of its own, so there may be very many. Read at most this number."""
         client = self._ready()
-        # Each key of a limit has held waitlists of its own, so there may be very many.
-        names = stats.names(client, "held", MAX_SAMPLED + 1)
+        names = stats.names(client, "held", waitlists + 1)
         due = chain(index_pages(client, [State.QUEUED], None), held_pages(client, names))
         jobs, is_whole = _retrying(client, max(limit, MAX_PER_SCRIPT), due)
-        is_whole = is_whole and len(names) <= MAX_SAMPLED
+        is_whole = is_whole and len(names) <= waitlists
         return jobs[:limit] if is_whole else Partial(jobs[:limit])
 
     def failures_of(self, tasks: Sequence[str], queue: str | None, each: int, *, retrying: bool = False) -> list[FailedJob]:
