@@ -166,6 +166,24 @@ def test_a_description_has_the_rules_of_a_model(kind: Any, rule: Any, config: An
         assert described.mismatch(value), value
 
 
+class AnyStars(enum.IntEnum):
+    ONE = 1
+
+    @staticmethod
+    def _missing_(value: object) -> AnyStars:
+        return AnyStars.ONE
+
+
+@pytest.mark.parametrize(
+    ("kind", "value"),
+    [(AnyStars, '"many"'), (Annotated[list[pydantic.OnErrorOmit[int]], pydantic.Field(max_length=1)], '[1, "x"]')],
+)
+def test_a_description_accepts_what_a_model_repairs(kind: Any, value: str) -> None:
+    model = pydantic.create_model("Repairing", field=(kind, ...))
+    value_decoder(model, "it")(text := f'{{"field":{value}}}')
+    assert read_type(describe_type(model)).mismatch(text) is None
+
+
 def test_a_description_outlines_the_json_and_locates_a_mismatch() -> None:
     described = read_type(describe_type(Approval))
     assert described is not None

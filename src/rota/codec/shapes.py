@@ -11,7 +11,7 @@ import math
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from decimal import Decimal
-from enum import Enum, Flag
+from enum import Enum, EnumType, Flag
 from functools import lru_cache, partial
 from operator import attrgetter
 from pathlib import PurePath
@@ -248,7 +248,8 @@ class Describer:
                 parts = [describe(each[0] if isinstance(each, tuple) else each, depth) for each in members]
                 return Shape("union", parts=parts)
             case {"items_schema": dict(item)} | {"items_schema": [item], "variadic_item_index": 0}:
-                limits = {key: schema[key] for key in _LENGTHS if key in schema and schema["type"] in ("list", "tuple")}
+                keeps_length = schema["type"] in ("list", "tuple") and "on_error" not in item
+                limits = {key: schema[key] for key in _LENGTHS if key in schema and keeps_length}
                 return Shape("array", parts=[describe(item, depth - 1)], limits=limits)
             case {"items_schema": items} if "variadic_item_index" not in schema:
                 return Shape("tuple", parts=[describe(each, depth - 1) for each in items])
@@ -259,7 +260,8 @@ class Describer:
             case {"type": "enum"} if all(isinstance(each.value, str) for each in schema["members"]):
                 return _enum(schema["cls"])
             case {"type": "enum", "sub_type": "int"}:
-                return Shape("int", values=_enum(schema["cls"]).values, lax=True)
+                members = _enum(schema["cls"])
+                return Shape("int", values=members.values, lax=True) if members.kind == "enum" else members
             case {"type": "str"} if _constraints(schema, config) == {"coerce_numbers_to_str": False}:
                 return Shape("str")
             case {"type": name} if name in _LAX:
@@ -301,6 +303,8 @@ class Describer:
 
 def _constraints(schema: Any, config: Any) -> dict[str, Any]:
     """Return the constraints of a scalar's core schema as JSON values, with those that its class's settings add."""
+    if schema["type"].startswith(("date", "time")) and "val_temporal_unit" in config:  # a number may mean another time
+        return {}
     found = {key: config[key] for key in ("strict", "allow_inf_nan") if key in config}
     if schema["type"] == "str":
         found["coerce_numbers_to_str"] = config.get("coerce_numbers_to_str", False)
@@ -343,7 +347,8 @@ def _may_default(schema: Any) -> bool:
 
 
 def _enum(cls: Any) -> Shape:
-    if issubclass(cls, Flag) or cls._missing_.__func__ is not Enum._missing_.__func__:  # type: ignore[attr-defined]
+    has_fallback = getattr(cls._missing_, "__func__", None) is not Enum._missing_.__func__  # type: ignore[attr-defined]
+    if issubclass(cls, Flag) or has_fallback or type(cls).__call__ is not EnumType.__call__:
         return Shape(label=cls.__name__)
     values = [member.value for member in cls]
     return Shape("enum", values=values, names=[] if all(type(each) is str for each in values) else [each.name for each in cls])

@@ -114,25 +114,27 @@ def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros, *, may_sta
     """Return the schedule with another expression, which counts from now. It keeps its past runs and its pause.
 
     If only its end has moved, it also keeps its next run, and an interval its phase. Otherwise its due runs count as missed.
-    With `may_start_late`, a new start is treated as that of a `new_schedule`.
+    With `may_start_late`, a new start is treated as that of a `new_schedule`. Otherwise only a run that has just become due is.
     """
     if _without_end(row.cron, row.zone) == _without_end(cron.expression, cron.zone) and not clock_was_corrected(row, now):
         moved = replace(row, cron=cron.expression, worker=worker)
         if row.ended:
             return resumed(paused(moved), cron.catch_up, now)
         return moved if row.paused else _advanced_to(moved, cron.catch_up, row.settled_at)
-    starts_anew = may_start_late and _has_new_start(row, cron)
-    fresh = (new_schedule if starts_anew else _starting_after)(row.task, cron, worker, _restart_at(row, now))
+    restart_at = _restart_at(row, now)
+    fresh = _starting_after(row.task, cron, worker, restart_at)
+    start = start_of(cron.expression)
+    if start is not None and start != start_of(row.cron) and start > (row.last_at or 0):
+        anew = new_schedule(row.task, cron, worker, restart_at)
+        if anew.next_at > now - GRACE or (may_start_late and not _has_same_local_start(row, cron.zone, start)):
+            fresh = anew
     fresh = replace(fresh, last_at=row.last_at, missed=fresh.missed + row.missed + _due_runs(row, now), runs=row.runs)
     return paused(fresh) if row.paused else fresh
 
 
-def _has_new_start(row: ScheduleRow, cron: Timing) -> bool:
-    """A start is not new if a run has followed it, or if it is the same local time in another zone."""
-    start, old = start_of(cron.expression), start_of(row.cron)
-    if start is None or start == old or start <= (row.last_at or 0):
-        return False
-    return old is None or in_zone(start, cron.zone).replace(tzinfo=None) != in_zone(old, row.zone).replace(tzinfo=None)
+def _has_same_local_start(row: ScheduleRow, zone: str | None, start: Micros) -> bool:
+    old = start_of(row.cron)
+    return old is not None and in_zone(start, zone).replace(tzinfo=None) == in_zone(old, row.zone).replace(tzinfo=None)
 
 
 def _due_runs(row: ScheduleRow, now: Micros) -> int:
