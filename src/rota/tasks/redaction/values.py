@@ -156,8 +156,9 @@ class Redactor:
         arguments = self.arguments(job)
         values = [arguments]
         if isinstance(arguments, dict):
-            if arguments.pop(CELERY_ENVELOPE, None) is not None:
-                values.append(without_type_tags(arguments))
+            is_celery = arguments.pop(CELERY_ENVELOPE, None) is not None
+            if is_celery and (untagged := without_type_tags(arguments)) != arguments:
+                values.append(untagged)
             if names := self.positional_names(job.task, arguments):
                 values += ({name: value} for name, value in zip(names, arguments["*"], strict=True))
             values.append(arguments.pop("*", []))
