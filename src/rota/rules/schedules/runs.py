@@ -132,7 +132,7 @@ def retimed(row: ScheduleRow, cron: Timing, worker: str, now: Micros, *, may_sta
     return paused(fresh) if row.paused else fresh
 
 
-def _has_same_local_start(row: ScheduleRow, zone: str | None, start: Micros) -> bool:
+def _has_same_local_start(row: ScheduleRow, zone: str, start: Micros) -> bool:
     old = start_of(row.cron)
     return old is not None and in_zone(start, zone).replace(tzinfo=None) == in_zone(old, row.zone).replace(tzinfo=None)
 
