@@ -5,7 +5,7 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
@@ -83,8 +83,11 @@ class Message(msgspec.Struct, frozen=True):
         eta = self.headers.get("eta")
         return maybe_make_aware(maybe_iso8601(eta)) if eta else None
 
-    def arguments(self) -> dict[str, Any]:
-        """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them."""
+    def arguments(self, names: Sequence[str] = ()) -> dict[str, Any]:
+        """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them.
+
+        `names` are those of the positional parameters, if one is secret. They are stored before `args`, so a preview has them.
+        """
         headers = {name: value for name, value in self.headers.items() if value != _DEFAULTS.get(name, ...)}
         envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
         parts = self._json_parts()
@@ -98,7 +101,12 @@ class Message(msgspec.Struct, frozen=True):
                 parts[at] if parts and not custom[at] else _redacted(summary) for at, summary in enumerate(self._summaries())
             )
             envelope["body"] = base64.b64encode(self.body).decode()
-        return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: _encode_envelope(envelope)}
+        if not names:
+            return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: _encode_envelope(envelope)}
+        if isinstance(args, str) and not custom[0]:
+            args = str(REDACTED)
+        named = _encode_envelope({"names": " ".join(names)} | envelope)
+        return {"id": self.id, ENVELOPE: named, "args": args, "kwargs": kwargs}
 
     def call(self) -> list[Any]:
         """Return `args` and `kwargs` with their secrets: as plain JSON if the body is, and otherwise as summaries."""

@@ -20,6 +20,7 @@ from rota.app.app import declare_own_task
 from rota.celery import completion
 from rota.celery.apps import task_named
 from rota.celery.message import Message
+from rota.celery.secrets import names_for_redaction
 from rota.celery.settings import Settings, client
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import values_at
@@ -100,7 +101,8 @@ def persist(write: Callable[[], _T]) -> _T:
 
 
 def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
-    attempts = attempts_of(task_named(url, message.task))
+    task = task_named(url, message.task)
+    attempts = attempts_of(task)
     rota = client(url, settings.max_payload)
     priority = _priority(message.priority, settings)
     call = _call(rota, message.task, queue, priority, message.time_limit, attempts)
@@ -108,7 +110,8 @@ def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
     connection = _transaction(settings.transaction)
     if eta is not None or connection is not None:
         call = call.using(run_at=eta, connection=connection)
-    call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in message.arguments().items()})
+    arguments = message.arguments(names_for_redaction(task))
+    call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in arguments.items()})
 
 
 def as_timeout(time_limit: float | None) -> float | None:

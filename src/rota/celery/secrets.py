@@ -45,6 +45,14 @@ def has_secret_parameter(task: Any) -> bool:
 
 
 @lru_cache(1024)
+def names_for_redaction(task: Any) -> tuple[str, ...]:
+    """Return the names of a task's positional parameters if one of them is secret. An unknown task has none."""
+    parameters = () if task is None else _signature(task).parameters.values()
+    names = tuple(each.name for each in parameters if each.kind not in (each.KEYWORD_ONLY, each.VAR_KEYWORD))
+    return names if any(map(Redactor().is_secret, names)) else ()
+
+
+@lru_cache(1024)
 def _signature(task: Any) -> Signature:
     try:
         return read_signature(task.run)

@@ -35,6 +35,8 @@ from rota.celery.control import Control
 from rota.celery.runner import Runner
 from rota.celery.secrets import secrets_of_request
 from rota.celery.values import values_at
+from rota.rules.explain.phrases import attempt_limit
+from rota.stores.previews import previews
 from rota.tasks.redaction.values import Redactor
 
 ROTA = (sys.executable, "-m", "rota", "celery")
@@ -249,6 +251,14 @@ def test_a_summary_of_arguments_shows_no_secret(options):
     assert "hunter2" not in str(Redactor().arguments(jobs_of(secret)[0].row))
     shown = Redactor().arguments(jobs_of(plain)[0].row)
     assert (shown["args"], shown["kwargs"]) == ("['a token']", "{'user': 7}")
+
+
+@pytest.mark.parametrize("options", [{}, {"compression": "zlib"}])
+def test_a_secret_that_is_passed_by_position_is_hidden_in_a_job_and_in_its_preview(options):
+    [job] = jobs_of(shop.pay.apply_async(["order-of-ada", "made-up-7715" * 2000], queue="unserved", **options))
+    for row in (job.row, *previews(native.store).get([job.id])):
+        assert Redactor().arguments(row)["args"] == ("[redacted]" if options else ["order-of-ada", "[redacted]"])
+        assert attempt_limit(row) is None
 
 
 def test_a_task_and_its_retry_get_the_arguments_of_a_hidden_summary(worker):

@@ -8,7 +8,7 @@ from rota._utils.clock import SECOND, Micros, to_datetime
 from rota._utils.durations import format_duration
 from rota.model import JobRow
 
-_CELERY_START = re.compile(r'\{"id":"[^"]*","args":')
+_CELERY_START = re.compile(r'\{"id":"[^"]*","(?:args|secret_envelope)":')
 """How the arguments of a Celery job begin. A preview may lack their end, which has the message."""
 
 

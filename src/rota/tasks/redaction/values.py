@@ -22,7 +22,7 @@ from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden, without_type_tags
 from rota.tasks.declaration.keys import FairKey, UniqueKey
 
-SHORT_SECRET_WORDS = (*PASSWORD_WORDS, "pwd", "cvv")
+SHORT_SECRET_WORDS = (*PASSWORD_WORDS, "pwd", "cvv", "cvc")
 """Under these words even a short value is certainly secret. A short `token` may be a currency or the number of a page."""
 SECRET_WORDS = (
     *(*SHORT_SECRET_WORDS, "secret", "token", "credential", "authorization", "cookie"),
@@ -30,6 +30,8 @@ SECRET_WORDS = (
 )
 CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
+_CELERY_NAMES = re.compile(r'\{"names":"([^"]*)')
+"""How an envelope begins that names its task's positional parameters. A preview may lack its end."""
 REDACTED = Hidden("[redacted]")
 TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
@@ -126,6 +128,10 @@ class Redactor:
             shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
             if isinstance(job.args, TruncatedJson) and self._may_be_secret(job.task, found):
                 shown["*"] = [REDACTED] * len(unnamed)
+        if isinstance(args := found.get("args"), list) and (named := _CELERY_NAMES.match(str(found.get(CELERY_ENVELOPE)))):
+            names = named[1].split()
+            padded = names + names[-1:] * len(args)  # the last one may be `*args`
+            shown["args"] = [self._member(name, item, (), 1) for name, item in zip(padded, args, strict=False)]
         return _marked(job.args, shown)
 
     def positional_names(self, task: str, arguments: Mapping[str, Any]) -> list[str]:
