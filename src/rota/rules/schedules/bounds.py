@@ -61,8 +61,11 @@ def end_of(text: str, default_zone: tzinfo | None) -> datetime:
     """
     if (found := _DATE.fullmatch(trim(text))) is None:
         return time_of(text, "until", default_zone)
-    # Some zones skip or repeat the hour around midnight, but none does that at noon.
-    noon = time_of(f"{found[1]} 12:00 {found[2] or ''}".rstrip(), "until", default_zone)
+    try:  # some zones skip or repeat the hour around midnight, but none does that at noon
+        noon = time_of(f"{found[1]} 12:00 {found[2] or ''}".rstrip(), "until", default_zone)
+    except ConfigError:
+        time_of(text, "until", default_zone)  # the same error, about the text that was entered
+        raise
     return noon.replace(hour=23, minute=59, second=59, fold=1)
 
 
