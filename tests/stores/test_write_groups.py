@@ -1,6 +1,7 @@
 """The steps and jobs that a worker's threads write at the same time share one write, and each gets its own result."""
 
 import sys
+import threading
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 from types import SimpleNamespace
@@ -19,6 +20,11 @@ from rota.testing.contract.helpers import everything, ids, join, new, running
 from support.effects import conninfo_of
 from support.patience import PATIENCE
 from support.workers import eventually
+
+
+@pytest.fixture(autouse=True)
+def patient_members(monkeypatch):
+    monkeypatch.setattr("rota.stores.shared.write_groups._MAX_WAIT", -1)
 
 
 @contextmanager
@@ -82,6 +88,27 @@ def test_a_locked_job_does_not_hold_up_its_group(store, store_url):
             pass
         assert (futures[1].result(PATIENCE), futures[0].done()) == (Appended.SAVED, False)
     assert futures[0].result() is Appended.SAVED
+
+
+@pytest.mark.all_stores(quick=True)
+def test_a_step_is_saved_alone_if_the_write_of_its_group_hangs(store, monkeypatch):
+    worker = join(store)
+    jobs = leader, member = [running(store, worker) for _ in range(2)]
+    save_steps, is_late = store._save_steps, threading.Event()
+    monkeypatch.setattr(store, "_save_steps", lambda steps: is_late.wait(PATIENCE) and save_steps(steps))
+    with in_one_group(store._step_groups, store.append_step, [(worker, leader.id, leader.claim, [], "a", "1")]) as [first]:
+        group = store._step_groups._latest
+        wait = group.wait
+        monkeypatch.setattr("rota.stores.shared.write_groups._MAX_WAIT", 0)
+        monkeypatch.setattr(group, "wait", lambda timeout: (eventually(lambda: group.is_closed), wait(timeout)))
+        pool = ThreadPoolExecutor(1, initializer=mark_own_thread)
+        second = pool.submit(store.append_step, worker, member.id, member.claim, [], "a", "1")
+        pool.shutdown(wait=False)
+        eventually(lambda: len(group.entries) == 2)
+    assert (second.result(PATIENCE), first.done()) == (Appended.SAVED, False)
+    is_late.set()
+    assert first.result(PATIENCE) is Appended.SAVED
+    assert [len(store.steps(job.id)) for job in jobs] == [1, 1]
 
 
 @pytest.mark.all_stores(quick=True)

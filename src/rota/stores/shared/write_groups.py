@@ -26,6 +26,8 @@ Insert = Callable[[Iterable[NewJob], Micros | None], list[Inserted]]
 
 SERVER_PATIENCE = 0.001
 """Seconds after which a group stops waiting for the previous write to a server, which may be far away or wait for a lock."""
+_MAX_WAIT = 1.0
+"""Seconds after which an entry that may be written twice stops waiting for its group, whose connection may be silent."""
 _MAX_ENTRIES = 100
 _MAX_ENTRY_BYTES = 32_000
 """A larger entry is written alone."""
@@ -53,7 +55,7 @@ class _Group(Generic[T]):
     def accepts(self, job: str) -> bool:
         return not self.is_closed and job not in self.entries and len(self.entries) < _MAX_ENTRIES
 
-    def wait(self, timeout: float = -1) -> None:
+    def wait(self, timeout: float) -> None:
         if self.unfinished.acquire(timeout=timeout):
             self.unfinished.release()
 
@@ -82,10 +84,11 @@ class WriteGroups(Generic[T]):
         """The group whose write began last, until that write ends."""
         self._pid = os.getpid()
 
-    def write(self, job: str, entry: T, size: int, write: Write[T]) -> bool:
+    def write(self, job: str, entry: T, size: int, write: Write[T], *, is_idempotent: bool = False) -> bool:
         """Write an entry of about `size` bytes, and return whether it is on disk. All callers pass an equivalent `write`.
 
         After false, the entry was left out or refused. The caller then writes it alone, which also finds the reason.
+        An idempotent entry also gets false if another thread takes long to write it, and that write may still take effect.
         After `StoreUnavailable`, it may have been written. Only its caller can decide whether to send it again.
         """
         if size > _MAX_ENTRY_BYTES or not (is_own_thread() and self._may_share()):
@@ -101,7 +104,7 @@ class WriteGroups(Generic[T]):
         if is_first:
             self._lead(group, previous, write)
         else:
-            self._follow(group, job)
+            self._follow(group, job, _MAX_WAIT if is_idempotent else -1)
         return job in group.written
 
     def _lead(self, group: _Group[T], previous: _Group[T] | None, write: Write[T]) -> None:
@@ -135,15 +138,14 @@ class WriteGroups(Generic[T]):
             group.doubt = StoreUnavailable("a write to the store was interrupted, and may have taken effect: try again")
             raise
 
-    def _follow(self, group: _Group[T], job: str) -> None:
+    def _follow(self, group: _Group[T], job: str, timeout: float) -> None:
         """Wait for another thread to write the group."""
         try:
-            group.wait()
-        except BaseException:
+            group.wait(timeout)
+        finally:
             with self._lock:
-                if not group.is_closed:  # a call that has raised must not take effect later
+                if not group.is_closed:  # a call that has given up must not take effect later
                     del group.entries[job]
-            raise
         if group.doubt is not None:
             raise copy(group.doubt) from group.doubt.__cause__  # each thread adds its own traceback
 
