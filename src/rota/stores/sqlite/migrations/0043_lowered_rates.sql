@@ -1,4 +1,4 @@
--- Older processes go on: a start of theirs leaves `unit_span_for` behind, so its debt is paid off at the current rate.
+-- Older processes go on: what they have used of a rate still counts in full if you lower that rate.
 
 alter table rota_rooms add column unit_span real;
 
