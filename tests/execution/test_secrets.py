@@ -137,6 +137,22 @@ def test_hooks_and_log_handlers_get_a_masked_exception_and_the_retry_policy_the_
     assert (whole, job.refresh().reason) == (["401 for 737", KEY], "401 for [redacted]")
 
 
+def test_the_masked_attributes_of_a_logged_exception_keep_their_types(app, caplog):
+    @app.task
+    def call(api_key: str) -> None:
+        error = RefusedError("down")
+        error.body = {"code": 7, "command": ["curl", api_key], "stderr": (b"\xff " + api_key.encode(),)}
+        error.circle = [api_key]
+        error.circle.append(error.circle)
+        raise error
+
+    call.enqueue(KEY)
+    app.drain()
+    error = caplog.records[0].exc_info[1]
+    assert error.body == {"code": 7, "command": ["curl", "[redacted]"], "stderr": (b"\xff [redacted]",)}
+    assert KEY not in repr(error.circle)
+
+
 def printed_with_variables(record):
     report = traceback.TracebackException(*record.exc_info, capture_locals=True)
     return "".join(report.format())
@@ -188,10 +204,10 @@ def test_a_job_without_a_secret_logs_its_own_exception(app, caplog):
 
 def test_a_logged_traceback_hides_source_that_quotes_a_secret(app, caplog):
     @app.task
-    def call(api_key: str) -> None:
+    def call(api_key: str, token_type: str) -> None:
         refuse(len("written-in-the-source"))
 
-    call.enqueue("written-in-the-" + "source")
+    call.enqueue("written-in-the-" + "source", "RefusedError")  # a doubtful secret hides no source
     app.drain()
     printed = printed_with_variables(caplog.records[-1])
     assert ("in call" in printed, "written-in" in printed, "raise RefusedError" in printed) == (True, False, True)

@@ -96,7 +96,7 @@ def trace_job():
             sentry_sdk.logger.warning("asked {url}", url=url)
 
     @app.task(name="upload")
-    def upload(token: str, cvv: int, page_token: int) -> None:
+    def upload(token: str, cvv: int, page_token: int, token_type: str) -> None:
         thread = threading.Thread(target=request, args=(f"/files?k={token}", sentry_sdk.get_current_scope().fork()))
         thread.start()
         thread.join()
@@ -105,13 +105,13 @@ def trace_job():
     def notify(job, _result):
         url = "/done?k=" + job.arguments["token"]
         request(url, sentry_sdk.get_current_scope())
-        sentry_sdk.set_tags({"url": url, "token.type": "input"})
+        sentry_sdk.set_tags({"url": url, "token.type": job.arguments["token_type"]})
         sentry_sdk.set_context("call", labels(url))
         raise OSError("down")
 
     options = {"default_integrations": False, "integrations": integrations, "before_send_span": rename}
     sentry_sdk.init("http://key@127.0.0.1/1", transport=ToFile, traces_sample_rate=1, **options)
-    upload.enqueue("hunter" + "2!", 700 + 37, 120)
+    upload.enqueue("hunter" + "2!", 700 + 37, 120, "upload")
     app.drain()
     sentry_sdk.flush()
 

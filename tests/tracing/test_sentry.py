@@ -37,13 +37,13 @@ def test_spans_logs_and_the_variables_of_a_hook_are_masked(tmp_path):
     assert [each for each in lines if "hunter2!" in each or "rota.scope" in each] == []
     items = list(map(json.loads, lines))
     texts = {each.get("name") or each.get("body") for each in items}
-    assert texts >= {"GET /files?k=[redacted]!", "GET /done?k=[redacted]!", "asked /files?k=[redacted]"}
+    assert texts >= {"upload!", "GET /files?k=[redacted]!", "GET /done?k=[redacted]!", "asked /files?k=[redacted]"}
     [event] = [each for each in items if "exception" in each]
     assert event["exception"]["values"][-1]["stacktrace"]["frames"][-1]["vars"]["url"] == "'/done?k=[redacted]'"
     labels = {"url.full": "/done?k=[redacted]", "token.type": "input", "first_token_ms": 120, "code": "[redacted]"}
     [span] = [each for each in items if each.get("name") == "GET /done?k=[redacted]!"]
     assert {name: span["attributes"][name]["value"] for name in labels} == event["contexts"]["call"] == labels
-    assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "input"}
+    assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "upload"}
 
 
 @pytest.mark.slow

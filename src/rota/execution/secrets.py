@@ -117,7 +117,7 @@ class Secrets:
         """Return the exception for a log record. If the job has a secret, that is a stand-in without variables."""
         with self._lock:
             self._search()
-        return errors.masked_error(error, self.shown, hide_variables=self._has_any)
+        return errors.masked_error(error, self.shown, self.stored, hide_variables=self._has_any)
 
     @contextmanager
     def masking_logs(self) -> Iterator[None]:
@@ -202,7 +202,9 @@ def mask_record(record: logging.LogRecord) -> bool:
     with suppress(Exception):  # a log call must not fail the job
         if record.exc_info and (error := record.exc_info[1]) is not None:
             if secrets is None:
-                logged = errors.masked_error(error, texts.without_url_passwords, hide_variables=True)
+                logged = errors.masked_error(
+                    error, texts.without_url_passwords, texts.without_url_passwords, hide_variables=True
+                )
             else:
                 logged = secrets.error(error)
             record.exc_info = type(error), logged, logged.__traceback__

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import linecache
 from collections.abc import Callable
-from functools import lru_cache
+from functools import lru_cache, partial
 from traceback import walk_tb
 from types import TracebackType
 from typing import Any, cast
@@ -15,19 +15,24 @@ from rota.codec.remote_errors import describe_frames, rebuild_traceback
 
 _MAX_ERRORS = 50
 """The most causes and members that are searched. The others are left out."""
+_PLAIN_TYPES = (bytes, list, tuple, dict)
+"""The types that keep their form when they are masked. A subclass may have attributes that a copy would lack."""
 _NEARBY_LINES = 5
 """Formatters and error trackers quote up to so many lines on each side of a frame's line."""
 
+Mask = Callable[[str], str]
 
-def masked_error(error: BaseException, mask: Callable[[str], str], *, hide_variables: bool) -> BaseException:
+
+def masked_error(error: BaseException, mask: Mask, source_mask: Mask, *, hide_variables: bool) -> BaseException:
     """Return the exception, or a stand-in if its variables must be hidden or it, a note, a cause or a member quotes a secret.
 
     The stand-in has the exception's name, masked attributes and frames without variables, and `isinstance` takes it for one.
+    It hides the source of a frame that `source_mask` would change.
     Never raises, whatever the exception's own code does.
     """
     try:
         with reporting():
-            return _masked(error, mask, hide_variables)
+            return _masked(error, mask, source_mask, hide_variables)
     except BaseException:  # noqa: BLE001  # the exception may override standard attributes
         return Exception(mask(message_of(error)))
 
@@ -37,7 +42,7 @@ def original_of(error: BaseException) -> BaseException:
     return error._original if isinstance(error, _StandIn) else error
 
 
-def _masked(error: BaseException, mask: Callable[[str], str], hide_variables: bool) -> BaseException:
+def _masked(error: BaseException, mask: Mask, source_mask: Mask, hide_variables: bool) -> BaseException:
     found = {id(error): error}
     pending = [error]
     while pending and len(found) < _MAX_ERRORS:
@@ -50,6 +55,7 @@ def _masked(error: BaseException, mask: Callable[[str], str], hide_variables: bo
     stand_ins = {key: _stand_in_class(cast(type, type(each)))(each, mask) for key, each in found.items()}
     for key, original in found.items():
         stand_in = stand_ins[key]
+        stand_in.__traceback__ = _without_variables(original.__traceback__, source_mask)
         stand_in.__cause__ = stand_ins.get(id(original.__cause__))
         stand_in.__context__ = stand_ins.get(id(original.__context__))
         stand_in.__suppress_context__ = original.__suppress_context__
@@ -61,18 +67,17 @@ def _masked(error: BaseException, mask: Callable[[str], str], hide_variables: bo
 class _StandIn(Exception):
     __slots__ = ("_mask", "_original")  # a formatter may print `vars`
 
-    def __init__(self, original: BaseException, mask: Callable[[str], str]) -> None:
+    def __init__(self, original: BaseException, mask: Mask) -> None:
         super().__init__(*(_masked_value(each, mask) for each in original.args))
         self._original = original
         self._mask = mask
-        self.__traceback__ = _without_variables(original.__traceback__, mask)
         self.__notes__ = [mask(each) for each in _notes(original)]
 
     def __getattr__(self, name: str) -> Any:
         if name.startswith("_"):
             raise AttributeError(name)
         value = getattr(self._original, name)
-        return _masked_value(value, self._mask) if isinstance(value, str | bytes | list | tuple | dict) else value
+        return _masked_value(value, self._mask) if isinstance(value, str) or type(value) in _PLAIN_TYPES else value
 
     @property
     def _handled_by_sentry(self) -> bool:
@@ -90,7 +95,7 @@ class _StandIn(Exception):
         return Exception, (str(self),)
 
 
-def _without_variables(trace: TracebackType | None, mask: Callable[[str], str]) -> TracebackType | None:
+def _without_variables(trace: TracebackType | None, mask: Mask) -> TracebackType | None:
     """Copy a traceback. Where the source quotes a secret, the file's name is put in angle brackets, so that nobody reads it."""
     frames = []
     for module, file, function, line in describe_frames(walk_tb(trace)):
@@ -99,10 +104,19 @@ def _without_variables(trace: TracebackType | None, mask: Callable[[str], str]) 
     return rebuild_traceback(tuple(frames))
 
 
-def _masked_value(value: object, mask: Callable[[str], str]) -> object:
-    """Return the value, or its masked text if it quotes a secret."""
+def _masked_value(value: Any, mask: Mask, outer: tuple[int, ...] = ()) -> object:
+    """Return the value without its secrets, or else its masked text. `outer` has the ids of the containers around it."""
     texts = [value] if isinstance(value, str) else [safe_repr(value), str(value)]
-    return next((masked for text in texts if (masked := mask(text)) != text), value)
+    shown = next((masked for text in texts if (masked := mask(text)) != text), value)
+    if shown is value or type(value) not in _PLAIN_TYPES or id(value) in outer:
+        return shown
+    if isinstance(value, bytes):
+        masked_bytes = mask(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
+        return shown.encode() if mask(repr(masked_bytes)) != repr(masked_bytes) else masked_bytes
+    member = partial(_masked_value, mask=mask, outer=(*outer, id(value)))
+    if isinstance(value, dict):
+        return {member(key): member(item) for key, item in value.items()}
+    return type(value)(map(member, value))
 
 
 @lru_cache(256)
