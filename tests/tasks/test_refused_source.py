@@ -81,6 +81,7 @@ def test_a_send_before_the_transaction_is_refused(declare, body):
     "body",
     [
         "for item in order:\n    db.get()\n    ship.enqueue(item)",
+        "for item in order:\n    if flag:\n        ship.enqueue(flag)\n    db.get()\n    flag = item",
         "if flag:\n    ship.enqueue(order)\n    return\ndb.get()",
         "if flag:\n    ship.enqueue(order)\n    current_job().continue_as_new(order)\ndb.get()",
         "if flag:\n    ship.enqueue(order)\nelse:\n    db.get()",

@@ -20,6 +20,7 @@ _WAITS = frozenset(
     | {"receive", "areceive", "receive_next", "areceive_next"}
 )
 _EXITS = (ast.Return, ast.Raise, ast.Continue, ast.Break)
+_CONDITIONAL = (ast.If, ast.Match, ast.For, ast.AsyncFor, ast.While, ast.ListComp, ast.ExceptHandler)
 _TRUSTED = sys.stdlib_module_names | {"rota"}
 """The packages whose functions open no transaction by themselves."""
 _PLAIN_TYPES = (str, bytes, int, float, bool, list, set, Logger)
@@ -71,10 +72,15 @@ class _Search:
         """Return the path after these statements."""
         for statement in statements:
             match statement:
-                case ast.If(head, body, orelse) | ast.While(head, body, orelse):
+                case ast.If(head, body, orelse):
                     path = self._branch([body, orelse], self._after(head, path))
-                case ast.For(_, head, body, orelse) | ast.AsyncFor(_, head, body, orelse):
-                    path = self._branch([body, orelse], self._after(head, path))
+                case ast.For(_, head, body, orelse) | ast.AsyncFor(_, head, body, orelse) | ast.While(head, body, orelse):
+                    path = self._after(head, path)
+                    # A condition may leave a send to a later round, which finds the transaction open.
+                    has_condition = any(isinstance(node, _CONDITIONAL) for each in body for node in ast.walk(each))
+                    if has_condition and any(self._may_open(each, self._function, set()) for each in body):
+                        path = path._replace(may_be_open=True)
+                    path = self._branch([body, orelse], path)
                 case ast.Match(head, cases):
                     path = self._branch([[], *(each.body for each in cases)], self._after(head, path))
                 case ast.Try(body, handlers, orelse, last) | ast.TryStar(body, handlers, orelse, last):
