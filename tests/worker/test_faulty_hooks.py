@@ -38,6 +38,16 @@ def test_an_error_in_a_hook_stops_neither_the_worker_nor_other_hooks(app: Rota, 
     assert caplog.text.count("the on_success hook") == 6
 
 
+def test_a_log_filter_that_raises_skips_no_hook(app, caplog, capsys):
+    failed = []
+    task = app.task(name="divide", max_attempts=1)(lambda: 1 / 0)
+    task.on_failure(lambda job, _failure: failed.append(job.id))
+    with caplog.filtering(lambda record: not hasattr(record, "rota") or record.request_id), working(app):
+        job = task.enqueue()
+        job.wait(PATIENCE)
+    assert (failed, "no attribute 'request_id'" in capsys.readouterr().err) == ([job.id], True)
+
+
 @pytest.mark.parametrize("why", ["its time is up", "it is cancelled", "the worker shuts down"])
 def test_a_task_function_does_not_begin_once_its_attempt_is_over(
     app: Rota, go: threading.Event, why: str, start_timeout: StartTimeout

@@ -106,7 +106,7 @@ def log_event(events: Iterable[Event]) -> None:
     """Log each event: routine outcomes at INFO, and those that may need attention at WARNING or ERROR."""
     for event in events:
         if log.isEnabledFor(level := _level(event)):
-            log.handle(_record(level, event))
+            _handle(_record(level, event))
 
 
 def is_logged(event: Event) -> bool:
@@ -123,6 +123,14 @@ def _record(level: int, event: Event, exc_info: Any = None) -> logging.LogRecord
     record = log.makeRecord(log.name, level, __file__, 0, "%s", (event,), exc_info, "log_event")
     record.rota = event
     return record
+
+
+def _handle(record: logging.LogRecord) -> None:
+    """Log a record. The error of a filter or a handler goes to stderr like a formatter's, so that the job's hooks still run."""
+    try:
+        log.handle(record)
+    except Exception:  # noqa: BLE001
+        logging.Handler().handleError(record)
 
 
 def log_failed_attempt(
@@ -142,7 +150,7 @@ def log_failed_attempt(
     record.error_type = failure.type
     record.exc_text = failure.trace if shown else None
     with reporting():  # a handler may inspect the exception
-        log.handle(record)
+        _handle(record)
 
 
 def log_ignored_outcome(job: Claimed, outcome: Outcome) -> None:
