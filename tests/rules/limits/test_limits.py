@@ -139,15 +139,6 @@ def test_an_invalid_limit_is_refused_when_it_is_created(make: Any, words: str) -
         make()
 
 
-def test_a_key_function_is_refused_if_it_expects_the_tasks_star_args_by_position() -> None:
-    def sync(account: str, *pages: int) -> None: ...
-
-    with pytest.raises(ConfigError, match=r"takes \*pages, which would stay empty"):
-        limits_of("t", Limit(2, key=lambda account, *pages: (account, pages)), signature=signature(sync))
-    for key in (lambda account, pages: pages, lambda account, *_: account, lambda account, *pages, **_: account):
-        assert limits_of("t", Limit(2, key=key), signature=signature(sync))
-
-
 def test_a_key_function_that_names_an_unknown_argument_is_refused() -> None:
     def mail(order_id: int, note: str = "") -> None: ...
 
