@@ -43,10 +43,10 @@ log = logging.getLogger("rota")
 
 _HEADERS = {"sentry-trace": "sentry-trace", "sentry-baggage": "baggage"}
 """Sentry's trace headers by their names in a job's metadata, where `baggage` is OpenTelemetry's."""
-_FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra")
-"""The parts of an event that may quote an argument. They also lose each field that has a secret name."""
-_LABELS = ("tags", "contexts", "user", "fingerprint", "transaction")
-"""The parts by which Sentry groups and finds events. They keep doubtful secrets, such as a `token` that is a currency."""
+_FREE_TEXT = ("exception", "threads", "breadcrumbs", "logentry", "message", "extra", "transaction")
+"""The parts of an event that may quote an argument."""
+_LABELS = ("tags", "contexts", "user", "request")
+"""The parts of an event whose fields, like a span's attributes, are not masked by name: `token.type` is no secret."""
 _SCOPE_KEY = "rota.scope"
 """An attribute that leads from a span or a log to its job, also in a thread that has only Sentry's scope. It is not sent."""
 _redactor = Redactor()
@@ -169,8 +169,8 @@ def _masked_item(own: Callable[[Any, Any], Any] | None, item: Any, hint: Any) ->
     job = _instrumented_job() if processor is None else processor.args[0]
     if job is not None:
         secrets = secrets_of(job)
-        item |= {name: secrets.shown(item[name]) for name in ("name", "body") if item.get(name, job.task) != job.task}
-        attributes |= _without(secrets, secrets.shown, {name: each for name, each in attributes.items() if each != job.task})
+        item |= {name: _without(secrets, job.task, item[name], by_name=False) for name in ("name", "body") if name in item}
+        attributes |= _without(secrets, job.task, attributes, by_name=False)
     return item if own is None else own(item, hint)
 
 
@@ -199,28 +199,29 @@ def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
             for frame in (stack.get("stacktrace") or {}).get("frames", ()):
                 frame.pop("vars", None)
     secrets = secrets_of(job)
-    masked = {name: _without(secrets, secrets.shown, event[name], by_name=True) for name in event.keys() & _FREE_TEXT}
-    masked |= {name: _without(secrets, secrets.shown, event[name]) for name in event.keys() & {"request"}}
-    masked |= {name: _without(secrets, secrets.stored, event[name]) for name in event.keys() & _LABELS}
+    parts = event.keys() & {*_FREE_TEXT, *_LABELS}
+    masked = {name: _without(secrets, job.task, event[name], by_name=name in _FREE_TEXT) for name in parts}
+    if event.get("fingerprint"):  # masking a doubtful secret, such as a `token` that is a currency, would merge issues
+        masked["fingerprint"] = [secrets.stored(str(each)) for each in event["fingerprint"]]
     return event | masked
 
 
-def _without(secrets: Secrets, mask: Callable[[str], str], value: Any, *, by_name: bool = False) -> Any:
-    """Return a value whose texts have passed `mask`. With `by_name`, it also loses any field that has a secret name."""
+def _without(secrets: Secrets, task: str, value: Any, *, by_name: bool) -> Any:
+    """Return a value without the job's secrets, but with its task's name. `by_name` also hides fields with secret names."""
     match value:
         case str():
-            return mask(value)
+            return value if value == task else secrets.shown(value)
         case list() | tuple():
-            return [_without(secrets, mask, each, by_name=by_name) for each in value]
+            return [_without(secrets, task, each, by_name=by_name) for each in value]
         case dict():
             hidden = {name: str(REDACTED) for name, each in value.items() if by_name and _redactor.is_secret(str(name), each)}
-            return {name: hidden.get(name) or _without(secrets, mask, each, by_name=by_name) for name, each in value.items()}
+            return {name: hidden.get(name) or _without(secrets, task, each, by_name=by_name) for name, each in value.items()}
         case int() if not by_name and secrets.stored(str(value)) != str(value):  # a count may equal a doubtful secret
             return str(REDACTED)
         case int() | float() | None:
             return value
         case _:  # Sentry will send its `repr`
-            shown = mask(text := safe_repr(value))
+            shown = secrets.shown(text := safe_repr(value))
             return value if shown == text else shown
 
 

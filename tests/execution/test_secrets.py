@@ -2,6 +2,7 @@
 
 import logging
 import traceback
+from collections import OrderedDict
 from contextlib import suppress
 from importlib import import_module
 from typing import NamedTuple
@@ -141,7 +142,7 @@ def test_the_masked_attributes_of_a_logged_exception_keep_their_types(app, caplo
     @app.task
     def call(api_key: str) -> None:
         error = RefusedError("down")
-        error.body = {"code": 7, "command": ["curl", api_key], "stderr": (b"\xff " + api_key.encode(),)}
+        error.body = OrderedDict(code=7, command=["curl", api_key], stderr=(b"\xff " + api_key.encode(),))
         error.circle = [api_key]
         error.circle.append(error.circle)
         raise error

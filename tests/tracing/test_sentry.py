@@ -43,7 +43,8 @@ def test_spans_logs_and_the_variables_of_a_hook_are_masked(tmp_path):
     labels = {"url.full": "/done?k=[redacted]", "token.type": "input", "first_token_ms": 120, "code": "[redacted]"}
     [span] = [each for each in items if each.get("name") == "GET /done?k=[redacted]!"]
     assert {name: span["attributes"][name]["value"] for name in labels} == event["contexts"]["call"] == labels
-    assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "upload"}
+    assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "input"}
+    assert event["fingerprint"] == ["/done?k=[redacted]", "upload"]
 
 
 @pytest.mark.slow

@@ -38,6 +38,10 @@ def _redacted(summary: str) -> str:
     return str(REDACTED) if any(map(_redactor.is_secret, _KEY.findall(summary))) else summary
 
 
+def _has_secret(names: Sequence[str], args: list[Any]) -> bool:
+    return any(value is not None and _redactor.is_secret(name, value) for name, value in zip(names, args, strict=False))
+
+
 def _default_headers() -> dict[str, Any]:
     """Return the headers of a call without options. A job does not store them."""
     unset = dict.fromkeys(("shadow", "eta", "expires", "group", "group_index", "parent_id", "stamped_headers"))
@@ -101,7 +105,7 @@ class Message(msgspec.Struct, frozen=True):
                 parts[at] if parts and not custom[at] else _redacted(summary) for at, summary in enumerate(self._summaries())
             )
             envelope["body"] = base64.b64encode(self.body).decode()
-        if not names:
+        if not names or (isinstance(args, list) and not _has_secret(names, args)):
             return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: _encode_envelope(envelope)}
         if isinstance(args, str) and not custom[0]:
             args = str(REDACTED)

@@ -49,7 +49,7 @@ def names_for_redaction(task: Any) -> tuple[str, ...]:
     """Return the names of a task's positional parameters if one of them is secret. An unknown task has none."""
     parameters = () if task is None else _signature(task).parameters.values()
     names = tuple(each.name for each in parameters if each.kind not in (each.KEYWORD_ONLY, each.VAR_KEYWORD))
-    return names if any(map(Redactor().is_secret, names)) else ()
+    return names if any(Redactor().is_secret(each, 0) for each in names) else ()  # `max_tokens` is a count
 
 
 @lru_cache(1024)

@@ -261,6 +261,11 @@ def test_a_secret_that_is_passed_by_position_is_hidden_in_a_job_and_in_its_previ
         assert attempt_limit(row) is None
 
 
+def test_the_preview_of_a_call_without_its_secret_argument_begins_with_the_others():
+    [job] = jobs_of(shop.pay.apply_async(["order-of-ada", None], queue="unserved", headers={"long": "x" * 5000}))
+    assert Redactor().arguments(*previews(native.store).get([job.id]))["args"] == ["order-of-ada", None]
+
+
 def test_a_task_and_its_retry_get_the_arguments_of_a_hidden_summary(worker):
     assert get(shop.echo.apply_async([{"password": "hunter2"}], compression="zlib")) == {"password": "hunter2"}
     result = shop.flaky.apply_async([2], {"password": "hunter2"}, compression="zlib")

@@ -15,8 +15,6 @@ from rota.codec.remote_errors import describe_frames, rebuild_traceback
 
 _MAX_ERRORS = 50
 """The most causes and members that are searched. The others are left out."""
-_PLAIN_TYPES = (bytes, list, tuple, dict)
-"""The types that keep their form when they are masked. A subclass may have attributes that a copy would lack."""
 _NEARBY_LINES = 5
 """Formatters and error trackers quote up to so many lines on each side of a frame's line."""
 
@@ -77,7 +75,7 @@ class _StandIn(Exception):
         if name.startswith("_"):
             raise AttributeError(name)
         value = getattr(self._original, name)
-        return _masked_value(value, self._mask) if isinstance(value, str) or type(value) in _PLAIN_TYPES else value
+        return _masked_value(value, self._mask) if isinstance(value, str | bytes | list | tuple | dict) else value
 
     @property
     def _handled_by_sentry(self) -> bool:
@@ -104,19 +102,30 @@ def _without_variables(trace: TracebackType | None, mask: Mask) -> TracebackType
     return rebuild_traceback(tuple(frames))
 
 
-def _masked_value(value: Any, mask: Mask, outer: tuple[int, ...] = ()) -> object:
-    """Return the value without its secrets, or else its masked text. `outer` has the ids of the containers around it."""
+def _masked_value(value: object, mask: Mask, outer: tuple[int, ...] = ()) -> object:
+    """Return the value, or a masked copy if it quotes a secret. `outer` has the ids of the containers around it.
+
+    The copy of bytes or of a container has its built-in type, and that of any other value is a text.
+    """
     texts = [value] if isinstance(value, str) else [safe_repr(value), str(value)]
-    shown = next((masked for text in texts if (masked := mask(text)) != text), value)
-    if shown is value or type(value) not in _PLAIN_TYPES or id(value) in outer:
-        return shown
-    if isinstance(value, bytes):
-        masked_bytes = mask(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
-        return shown.encode() if mask(repr(masked_bytes)) != repr(masked_bytes) else masked_bytes
+    shown = next((masked for text in texts if (masked := mask(text)) != text), None)
+    if shown is None:
+        return value
     member = partial(_masked_value, mask=mask, outer=(*outer, id(value)))
-    if isinstance(value, dict):
-        return {member(key): member(item) for key, item in value.items()}
-    return type(value)(map(member, value))
+    match value:
+        case _ if id(value) in outer:
+            return shown
+        case bytes():
+            masked_bytes = mask(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
+            return masked_bytes if mask(repr(masked_bytes)) == repr(masked_bytes) else shown.encode()
+        case dict():
+            return {member(key): member(item) for key, item in value.items()}
+        case list():
+            return list(map(member, value))
+        case tuple():
+            return tuple(map(member, value))
+        case _:
+            return shown
 
 
 @lru_cache(256)
