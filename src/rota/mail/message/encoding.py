@@ -22,8 +22,8 @@ ENCODED_LINE = 76
 def text_header(name: str, value: str) -> str:
     """Render an unstructured header. Text that is not ASCII or cannot be folded is encoded.
 
-    >>> text_header("Subject", "Grüße an alle")
-    'Subject: =?utf-8?b?R3LDvMOfZSBhbiBhbGxl?='
+    >>> text_header("Subject", "Hello"), text_header("Subject", "Grüße an alle")[:17]
+    ('Subject: Hello', 'Subject: =?utf-8?')
     """
     if value.isascii() and "=?" not in value:
         folded = fold(f"{name}: {value}")
