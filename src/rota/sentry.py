@@ -201,9 +201,15 @@ def _without_secrets(job: CurrentJob, event: Any, _hint: object) -> Any:
     secrets = secrets_of(job)
     parts = event.keys() & {*_FREE_TEXT, *_LABELS}
     masked = {name: _without(secrets, job.task, event[name], by_name=name in _FREE_TEXT) for name in parts}
-    if event.get("fingerprint"):  # masking a doubtful secret, such as a `token` that is a currency, would merge issues
-        masked["fingerprint"] = [secrets.stored(str(each)) for each in event["fingerprint"]]
+    if isinstance(fingerprint := event.get("fingerprint"), list | tuple):
+        masked["fingerprint"] = [_in_fingerprint(secrets, each) for each in fingerprint]
     return event | masked
+
+
+def _in_fingerprint(secrets: Secrets, value: object) -> object:
+    """Mask only certain secrets. Masking a doubtful one, such as a `token` that is a currency, would merge issues."""
+    text = value if isinstance(value, str) else safe_repr(value)
+    return value if (masked := secrets.stored(text)) == text else masked
 
 
 def _without(secrets: Secrets, task: str, value: Any, *, by_name: bool) -> Any:

@@ -213,6 +213,11 @@ def test_unnamed_arguments_are_hidden_by_the_names_of_their_parameters(memory, a
     assert redactor.parameter_names() == {"user", "password", "rest"}
 
 
+def test_the_names_of_a_celery_tasks_parameters_reveal_no_value_that_its_neighbour_names_as_secret(memory):
+    job = memory.named("put").enqueue(id="1", secret_envelope='{"names":"secret_name value"}', args=["DB_PASSWORD", "hunter2"])
+    assert Redactor().arguments(job.row)["args"] == ["[redacted]", "[redacted]"]
+
+
 def test_a_search_sees_no_secret_and_no_field_of_tracing(memory):
     login = memory.task(name="login")(lambda user: None)
     job = login.using(metadata={"shop": "acme", "token": "a", "traceparent": "b"}).enqueue("ada")

@@ -106,7 +106,7 @@ def trace_job():
         url = "/done?k=" + job.arguments["token"]
         request(url, sentry_sdk.get_current_scope())
         sentry_sdk.set_tags({"url": url, "token.type": "input"})
-        sentry_sdk.get_isolation_scope().fingerprint = [url, job.arguments["token_type"]]
+        sentry_sdk.get_isolation_scope().fingerprint = [url, job.arguments["token_type"], 404]
         sentry_sdk.set_context("call", labels(url))
         raise OSError("down")
 

@@ -44,7 +44,7 @@ def test_spans_logs_and_the_variables_of_a_hook_are_masked(tmp_path):
     [span] = [each for each in items if each.get("name") == "GET /done?k=[redacted]!"]
     assert {name: span["attributes"][name]["value"] for name in labels} == event["contexts"]["call"] == labels
     assert event["tags"] == {"url": "/done?k=[redacted]", "token.type": "input"}
-    assert event["fingerprint"] == ["/done?k=[redacted]", "upload"]
+    assert event["fingerprint"] == ["/done?k=[redacted]", "upload", 404]
 
 
 @pytest.mark.slow

@@ -66,7 +66,7 @@ class _StandIn(Exception):
     __slots__ = ("_mask", "_original")  # a formatter may print `vars`
 
     def __init__(self, original: BaseException, mask: Mask) -> None:
-        super().__init__(*(_masked_value(each, mask) for each in original.args))
+        super().__init__(*(_masked_text(each, mask) for each in original.args))
         self._original = original
         self._mask = mask
         self.__notes__ = [mask(each) for each in _notes(original)]
@@ -102,22 +102,21 @@ def _without_variables(trace: TracebackType | None, mask: Mask) -> TracebackType
     return rebuild_traceback(tuple(frames))
 
 
-def _masked_value(value: object, mask: Mask, outer: tuple[int, ...] = ()) -> object:
-    """Return the value, or a masked copy if it quotes a secret. `outer` has the ids of the containers around it.
-
-    The copy of bytes or of a container has its built-in type, and that of any other value is a text.
-    """
+def _masked_text(value: object, mask: Mask) -> object:
+    """Return the value, or its masked text if it quotes a secret."""
     texts = [value] if isinstance(value, str) else [safe_repr(value), str(value)]
-    shown = next((masked for text in texts if (masked := mask(text)) != text), None)
-    if shown is None:
-        return value
+    return next((masked for text in texts if (masked := mask(text)) != text), value)
+
+
+def _masked_value(value: object, mask: Mask, outer: tuple[int, ...] = ()) -> object:
+    """Like `_masked_text`, but bytes and containers keep their built-in type. `outer` has the ids of the enclosing ones."""
+    if (shown := _masked_text(value, mask)) is value or id(value) in outer:
+        return shown
     member = partial(_masked_value, mask=mask, outer=(*outer, id(value)))
     match value:
-        case _ if id(value) in outer:
-            return shown
         case bytes():
             masked_bytes = mask(value.decode(errors="surrogateescape")).encode(errors="surrogateescape")
-            return masked_bytes if mask(repr(masked_bytes)) == repr(masked_bytes) else shown.encode()
+            return masked_bytes if mask(repr(masked_bytes)) == repr(masked_bytes) else str(shown).encode()
         case dict():
             return {member(key): member(item) for key, item in value.items()}
         case list():

@@ -128,10 +128,10 @@ class Redactor:
             shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
             if isinstance(job.args, TruncatedJson) and self._may_be_secret(job.task, found):
                 shown["*"] = [REDACTED] * len(unnamed)
-        if isinstance(args := found.get("args"), list) and (named := _CELERY_NAMES.match(str(found.get(CELERY_ENVELOPE)))):
+        if isinstance(args := shown.get("args"), list) and (named := _CELERY_NAMES.match(str(found.get(CELERY_ENVELOPE)))):
             names = named[1].split()
             padded = names + names[-1:] * len(args)  # the last one may be `*args`
-            shown["args"] = [self._member(name, item, (), 1) for name, item in zip(padded, args, strict=False)]
+            shown["args"] = [REDACTED if self.is_secret(*each) else each[1] for each in zip(padded, args, strict=False)]
         return _marked(job.args, shown)
 
     def positional_names(self, task: str, arguments: Mapping[str, Any]) -> list[str]:
