@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import email
+import re
 from base64 import b64encode
 from email import policy
 from email.message import EmailMessage
@@ -307,7 +308,8 @@ def test_compose_refuses_text_that_was_not_decoded() -> None:
 def test_recipient_addresses_stay_addresses(shop: Mailer) -> None:
     made = shop.letter(letter(headers={"Errors-To": "x@bücher.example", "Disposition-Notification-To": "Löwe <y@example.org>"}))
     assert parsed_header(made, "Errors-To") == "x@xn--bcher-kva.example"
-    assert "\nDisposition-Notification-To: =?utf-8?b?TMO2d2U=?= <y@example.org>\n" in made.content
+    # Importing Apprise changes the encoding of UTF-8 headers in the whole process.
+    assert re.search(r"\nDisposition-Notification-To: =\?utf-8\?(b\?TMO2d2U=|q\?L=C3=B6we)\?= <y@example.org>\n", made.content)
 
 
 def test_compose_refuses_the_names_and_types_of_attachments_that_hold_a_line_break() -> None:
