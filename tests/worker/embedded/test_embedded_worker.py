@@ -311,13 +311,10 @@ def test_a_log_handler_that_always_raises_crashes_the_worker_but_does_not_block_
     @app.task
     def quick() -> None: ...
 
-    failing_handler.times = 0
+    monkeypatch.setattr(failing_handler, "emit", _refuse)
     with app.beside():
-        assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
-        with monkeypatch.context() as broken:
-            broken.setattr(failing_handler, "emit", _refuse)
-            quick.enqueue()
-            eventually(lambda: any("it is down" in problem.text for problem in app.check()))
+        eventually(lambda: any("it is down" in problem.text for problem in app.check()))
+        monkeypatch.setattr(failing_handler, "emit", lambda _record: None)
         assert quick.enqueue().wait(PATIENCE).status is State.SUCCEEDED
         monkeypatch.setattr(failing_handler, "emit", _refuse)
     assert app.workers() == []
