@@ -7,6 +7,7 @@ import logging
 import sqlite3
 import threading
 from contextlib import closing, suppress
+from unittest.mock import patch
 
 import psycopg
 import pytest
@@ -15,6 +16,7 @@ from sqlalchemy.orm import DeclarativeBase, Mapped, Session, mapped_column
 
 from rota import ResourceError, current_job
 from rota.execution.attempt import CANCELLED
+from rota.stores.transactions import cancel, disconnect
 from rota.tasks.current_job import attempt_of
 from rota.tasks.resources import abort
 from stores.transactions.conftest import Shop
@@ -71,8 +73,14 @@ def check_a_running_query_ends(work: Work) -> None:
         with suppress(Exception):
             await work.step("pay", pay)
 
+    def cancel_once_sent(connection) -> bool:
+        """The server may already sleep while libpq, in a thread that is waiting for a processor, still reports no query."""
+        eventually(lambda: connection.info.transaction_status == cancel.ACTIVE)
+        return cancel.cancel_query(connection)
+
     job = work.enqueue(task)
-    work.app.run_one()
+    with patch.object(disconnect, "cancel_query", cancel_once_sent):
+        work.app.run_one()
     assert (seen, rows(work.shop)) == ([True], [])
     assert str(job.status) != "succeeded"
 
