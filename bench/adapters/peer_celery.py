@@ -70,4 +70,6 @@ def ping(n: int) -> None:
 
 
 def wake() -> None:
+    if on_pgmq:  # the worker is starting, and only one process at a time can create the trigger for notifications
+        app.conf.broker_transport_options["use_notify"] = False
     stamped.delay(1)
