@@ -42,6 +42,23 @@ def test_a_claim_that_arrives_after_the_lease_starts_nothing(parts, call, option
     assert [each.job.claim for each in worker.started] == [2]
 
 
+@pytest.mark.parametrize("obstacle", ["reconciliation", "full channel"])
+def test_outcomes_that_cannot_be_sent_yet_do_not_keep_the_dispatcher_from_waiting_for_a_reply(parts, monkeypatch, obstacle):
+    worker = parts(slots=2)
+    [attempt] = worker.hold()
+    worker.link.ahead = 2 if obstacle == "reconciliation" else 1
+    delay_once(worker, ("finish", "replies"), 5)
+    dispatcher = dispatcher_of(worker)
+    monkeypatch.setattr(Channel, "wait", wait := Mock(return_value=False))
+    dispatcher._step()  # it sends a claim
+    dispatcher._reconciler.needed = obstacle == "reconciliation"
+    worker.slots.wake_after = 1
+    worker.slots.end(attempt, SUCCEEDED)
+    wait.reset_mock()
+    dispatcher._step()
+    assert (len(dispatcher._requests), worker.slots.ended, wait.call_count) == (1, 1, 1)
+
+
 def test_an_outcome_is_written_under_the_worker_id_of_its_claim(parts):
     worker = parts()
     [old] = worker.hold()
