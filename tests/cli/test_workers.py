@@ -57,7 +57,7 @@ def test_workers_are_listed_with_the_jobs_that_they_run(url: str, call: Call) ->
     assert (row[0], row[3:6]) == ("builder", ["reports", "1", "3"])
     assert job_heads == ["JOB", "TASK", "WORKER", "ATTEMPT", "FOR", "PROGRESS"]
     assert job_row[:4] == [job.id, "shop.build", "builder", "1/5"]
-    assert job_row[6:] == ["25", "%", "pages"]
+    assert job_row[-3:] == ["25", "%", "pages"]  # before it comes "starting" or a duration
 
 
 @pytest.mark.parametrize("url", ["sqlite"], indirect=True)
