@@ -146,7 +146,9 @@ def test_a_receiver_gets_only_its_routing_key_and_passes_a_lost_batch(monkeypatc
     with app.connection() as connection:
         receiver = app.events.Receiver(connection, {"*": seen.append}, routing_key="task.#")
         receiver.on_consume_ready = send
-        receiver.capture(limit=2, timeout=60)
+        for _ in receiver.itercapture(timeout=60):  # `limit` would also count each second without an event
+            if len(seen) == 2:
+                break
     assert [event["type"] for event in seen] == ["task-one", "task-two"]
 
 
