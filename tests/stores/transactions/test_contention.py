@@ -59,7 +59,7 @@ def test_coroutines_that_wait_for_keys_delay_no_other(app: Rota, url: str) -> No
 
 
 @pytest.mark.parametrize("kind", ["sequence", "many", "key", "post", "post to key", "signal"])
-def test_coroutines_that_wait_for_one_lock_keep_their_order_and_delay_no_other(
+def test_coroutines_that_wait_for_one_lock_delay_no_other(
     app: Rota, url: str, kind: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setitem(batcher._THREADS, "waiting", 1)
@@ -89,11 +89,7 @@ def test_coroutines_that_wait_for_one_lock_keep_their_order_and_delay_no_other(
             waiters.pop(0).cancel()
             waiters.pop(1).cancel()
             assert not any(waiter.done() for waiter in waiters)
-        ended: list[object] = []
-        for waiter in waiters:
-            waiter.add_done_callback(ended.append)
         await asyncio.wait_for(asyncio.gather(*waiters), 20)
-        assert ended == waiters
 
     asyncio.run(main())
 
@@ -110,6 +106,29 @@ def test_a_coroutine_that_waits_for_a_key_delays_no_other_of_its_sequence(app: R
         assert (await waiter).existed
 
     asyncio.run(main())
+
+
+def test_the_calls_of_a_line_get_their_turns_in_order_and_a_cancelled_call_gets_none() -> None:
+    async def main() -> list[int]:
+        waiting, polled, is_locked = lines.Lines(), asyncio.Event(), True
+        stored: list[int] = []
+
+        async def attempt(n: int, this_try: Try) -> None:
+            if this_try.again:
+                polled.set()
+            if is_locked:
+                raise Locked("locked")
+            stored.append(n)
+
+        calls = [asyncio.ensure_future(waiting.run("s", partial(attempt, n))) for n in range(5)]
+        await polled.wait()
+        calls.pop(0).cancel()
+        calls.pop(1).cancel()
+        is_locked = False
+        await asyncio.wait_for(asyncio.gather(*calls), 20)
+        return stored
+
+    assert asyncio.run(main()) == [1, 3, 4]
 
 
 def test_the_next_call_of_a_line_starts_over_instead_of_polling_slowly(monkeypatch: pytest.MonkeyPatch) -> None:
