@@ -17,7 +17,7 @@ from rota._utils.health import Health
 from rota.app import Rota
 from rota.cli.loader.find_app import second_import_warning
 from rota.cli.loader.monkey_patching import refusing_late_patch
-from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, prepare_worker
+from rota.cli.loader.options import app_options, app_spec, host_loader, load_app, owns_process, prepare_worker
 from rota.cli.output.log_setup import worker_logging
 from rota.cli.params import comma_separated, duration, memory_size
 from rota.cli.repeats import Repeatable
@@ -310,7 +310,10 @@ def worker(
         instance._children.max_jobs, instance._children.max_memory = max_jobs, max_memory
         instance._children.fork_server = _fork_server(app) if fork else None
         report_health(instance.health)
+        known = threading.enumerate()
         status = _run(instance, pipe)
+        if pipe is not None or owns_process(ctx):
+            ensure_exit(status, known)
     ctx.exit(status)
 
 
@@ -380,15 +383,12 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
         from rota.worker.supervisor.systemd import Announcer, Notifier
 
         worker.liveness = Announcer(Notifier())
-    known = threading.enumerate()
     try:
-        status = worker.run()
+        return worker.run()
     except RotaError:
         if worker.trouble is None:
             raise
-        status = 1  # the cause is already logged
-    ensure_exit(status, known)
-    return status
+        return 1  # the cause is already logged
 
 
 def supervise(

@@ -45,6 +45,8 @@ class Target(Struct):
     """The host's function to call with the concurrency before a worker starts on that app."""
     refuse_tenant: Callable[[], None] | None = None
     """The host's function that raises if the command is confined to a tenant, which a store opened by its URL cannot be."""
+    owns_process: bool = True
+    """False if the host goes on after the command, as after Django's `call_command`."""
 
 
 def app_options(command: F) -> F:
@@ -90,6 +92,11 @@ def prepare_worker(ctx: click.Context, concurrency: int) -> None:
     prepare = _target(ctx).prepare_worker
     if prepare is not None and host_loader(ctx) is not None:
         prepare(concurrency)
+
+
+def owns_process(ctx: click.Context) -> bool:
+    """Return whether the process ends with the command."""
+    return _target(ctx).owns_process
 
 
 def app_spec(ctx: click.Context) -> tuple[str, Path]:

@@ -68,6 +68,7 @@ class Command(BaseCommand):  # type: ignore[misc]
     def handle(self, *args: str, **options: Any) -> None:
         """Run the command for `call_command`. Raises `CommandError` where the command line would exit with an error."""
         arguments, context = _parse(list(args), options)
+        context["obj"].owns_process = False
         with ExitStack() as stack:
             stack.enter_context(redirect_stdout(options.get("stdout") or sys.stdout))
             stack.enter_context(redirect_stderr(options.get("stderr") or sys.stderr))

@@ -1,0 +1,43 @@
+"""A worker forces its own process to exit, but not a program that has called it."""
+
+import pytest
+
+from django_backend.user_project import python, sqlite
+
+pytestmark = pytest.mark.slow
+
+SET_UP = """
+import django
+django.setup()
+import threading
+from django.core.management import call_command, execute_from_command_line
+from rota.django import app
+from rota.worker import shutdown
+
+shutdown._EXIT_GRACE = 0
+released = threading.Event()
+call_command("migrate", verbosity=0)
+
+def linger():
+    if not released.wait(60):
+        print("the thread has kept the process")
+
+app.task(name="leave")(lambda: threading.Thread(target=linger, daemon=False).start()).enqueue()
+"""
+CALLER = """
+call_command("rota", "worker", "--burst", "--log-level=warning")
+for thread in threading.enumerate():
+    if thread.name == "rota-exit":
+        thread.join()
+print("the program goes on")
+released.set()
+"""
+SHELL = 'execute_from_command_line(["manage.py", "rota", "worker", "--burst", "--log-level=warning"])'
+
+
+def test_a_program_goes_on_after_call_command_although_a_job_left_a_thread(tmp_path):
+    assert python(tmp_path, "-c", SET_UP + CALLER, DATABASES={"default": sqlite(tmp_path)}) == "the program goes on\n"
+
+
+def test_manage_py_exits_although_a_job_left_a_thread(tmp_path):
+    assert "has kept the process" not in python(tmp_path, "-c", SET_UP + SHELL, DATABASES={"default": sqlite(tmp_path)})
