@@ -34,6 +34,7 @@ def pyright() -> set[tuple[str, int]]:
 
 @pytest.mark.parametrize("checker", [mypy, pyright])
 @pytest.mark.slow
+@pytest.mark.timeout(300)
 def test_the_type_checker_reports_exactly_the_wrong_calls(checker: Callable[[], set[tuple[str, int]]]) -> None:
     assert WRONG
     assert checker() == {("wrong.py", line) for line in WRONG}
