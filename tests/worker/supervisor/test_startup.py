@@ -14,10 +14,27 @@ from worker.supervisor.conftest import Launcher
 
 pytestmark = pytest.mark.slow
 
+PATIENT_ROTA = """
+from rota.cli import main
+from rota.worker.supervisor import supervisor
 
-def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(launcher: Launcher, tmp_path: Path) -> None:
+supervisor.FIRST_PROCESS_WAIT = 600
+main()
+"""
+
+
+@pytest.fixture
+def patient_rota(tmp_path: Path) -> str:
+    """The name of a module that runs the command line, and starts no second process however slowly the first loads."""
+    (tmp_path / "patient_rota.py").write_text(PATIENT_ROTA)
+    return "patient_rota"
+
+
+def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(
+    launcher: Launcher, tmp_path: Path, patient_rota: str
+) -> None:
     (tmp_path / "broken.py").write_text("import no_such_dependency\n")
-    parent = launcher.start("--processes", "3", app="broken:app")
+    parent = launcher.start("--processes", "3", app="broken:app", module=patient_rota)
     assert parent.wait() == 1
     assert parent.log.count("ModuleNotFoundError: No module named 'no_such_dependency'") == 1
     assert "exited with status 1 during startup: the supervisor exits" in parent.log
@@ -25,8 +42,8 @@ def test_an_app_that_cannot_be_imported_ends_the_start_with_its_traceback(launch
 
 @pytest.mark.parametrize("named", ["no_such_module:app", ".\\\\workers.py", "shop:nothing", "shop:SHOP_URL", ""])
 @pytest.mark.full(unless="no_such|nothing")
-def test_a_missing_app_is_a_usage_error(launcher: Launcher, named: str) -> None:
-    parent = launcher.start("--processes", "2", app=named)
+def test_a_missing_app_is_a_usage_error(launcher: Launcher, named: str, patient_rota: str) -> None:
+    parent = launcher.start("--processes", "2", app=named, module=patient_rota)
     assert parent.wait() == 2
     assert "Traceback" not in parent.log
     assert parent.log.count("rota: --app") == 1
@@ -44,9 +61,9 @@ def test_a_missing_app_is_a_usage_error(launcher: Launcher, named: str) -> None:
     ],
 )
 def test_an_invalid_setting_is_reported_in_one_line(
-    launcher: Launcher, options: tuple[str, ...], status: int, message: str
+    launcher: Launcher, options: tuple[str, ...], status: int, message: str, patient_rota: str
 ) -> None:
-    parent = launcher.start(*options)
+    parent = launcher.start(*options, module=patient_rota)
     assert parent.wait() == status
     assert parent.log.count(message) == 1
     assert "Traceback" not in parent.log
