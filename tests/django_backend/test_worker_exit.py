@@ -1,4 +1,4 @@
-"""A worker forces its own process to exit, but not a program that has called it."""
+"""A worker forces its own process to exit, but not a program whose burst is complete."""
 
 import pytest
 
@@ -9,7 +9,7 @@ pytestmark = pytest.mark.slow
 SET_UP = """
 import django
 django.setup()
-import threading
+import os, signal, threading
 from django.core.management import call_command, execute_from_command_line
 from rota.django import app
 from rota.worker import shutdown
@@ -33,11 +33,21 @@ print("the program goes on")
 released.set()
 """
 SHELL = 'execute_from_command_line(["manage.py", "rota", "worker", "--burst", "--log-level=warning"])'
+TERMINATED = """
+@app.task(name="terminate")
+def terminate():
+    os.kill(os.getpid(), signal.SIGTERM)
+    released.wait(60)
+
+terminate.enqueue()
+call_command("rota", "worker", "--burst", "--shutdown-timeout=0", "--concurrency=1", "--log-level=warning")
+"""
 
 
 def test_a_program_goes_on_after_call_command_although_a_job_left_a_thread(tmp_path):
     assert python(tmp_path, "-c", SET_UP + CALLER, DATABASES={"default": sqlite(tmp_path)}) == "the program goes on\n"
 
 
-def test_manage_py_exits_although_a_job_left_a_thread(tmp_path):
-    assert "has kept the process" not in python(tmp_path, "-c", SET_UP + SHELL, DATABASES={"default": sqlite(tmp_path)})
+@pytest.mark.parametrize("program", [SHELL, TERMINATED], ids=["manage.py", "SIGTERM in call_command"])
+def test_the_process_exits_although_a_job_left_a_thread(tmp_path, program):
+    assert "has kept the process" not in python(tmp_path, "-c", SET_UP + program, DATABASES={"default": sqlite(tmp_path)})

@@ -312,7 +312,9 @@ def worker(
         report_health(instance.health)
         known = threading.enumerate()
         status = _run(instance, pipe)
-        if pipe is not None or owns_process(ctx):
+        # A program that has called a burst goes on after it. Any other stop is meant for the whole process.
+        is_burst_done = instance.burst is not None and instance.burst.is_done
+        if not is_burst_done or pipe is not None or owns_process(ctx):
             ensure_exit(status, known)
     ctx.exit(status)
 
