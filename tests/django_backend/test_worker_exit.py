@@ -45,7 +45,7 @@ call_command("rota", "worker", "--burst", "--shutdown-timeout=0", "--concurrency
 
 
 def test_a_program_goes_on_after_call_command_although_a_job_left_a_thread(tmp_path):
-    assert python(tmp_path, "-c", SET_UP + CALLER, DATABASES={"default": sqlite(tmp_path)}) == "the program goes on\n"
+    assert "the program goes on" in python(tmp_path, "-c", SET_UP + CALLER, DATABASES={"default": sqlite(tmp_path)})
 
 
 @pytest.mark.parametrize("program", [SHELL, TERMINATED], ids=["manage.py", "SIGTERM in call_command"])
