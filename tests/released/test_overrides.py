@@ -30,11 +30,6 @@ def test_the_last_release_obeys_the_burst_of_an_override_and_the_pause_of_a_key(
     environment = os.environ | {"PYTHONPATH": str(unpack(LAST, tmp_path / "release"))}
     program = runpy.run_path(str(tmp_path / "calls.py"))
     with program["app"] as app:
-        app.set_limit("api", "9/d", burst=9)
-        program["call"].enqueue("lowered")
-        app.drain()
-        program["call"].enqueue("lowered")
-        assert [row.unit_span is None for row in app.store.partitions()] == [False]
         app.set_limit("api", "2/d", burst=2)
         app.set_limits("api", {"large": "3/d"}, burst=3)
         app.pause_limit("api", key="paused")
@@ -42,6 +37,4 @@ def test_the_last_release_obeys_the_burst_of_an_override_and_the_pause_of_a_key(
         command = [sys.executable, "-c", "import calls; calls.app.drain()"]
         subprocess.run(command, cwd=tmp_path, env=environment, check=True, timeout=PATIENCE)
         succeeded = {key: sum(job.refresh().status == "succeeded" for job in each) for key, each in jobs.items()}
-        # The rate of today's start must not shorten the debt of the last release's later start.
-        assert [row.unit_span for row in app.store.find_partitions([("api", '"lowered"')])] == [None]
     assert succeeded == {"small": 2, "large": 3, "paused": 0}

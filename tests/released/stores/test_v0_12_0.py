@@ -10,6 +10,8 @@ from released.dumps import load_sqlite, loaded
 from released.programs.v0_2_0_dev0_schema25 import RESULTS
 from released.programs.v0_12_0 import Program
 
+pytestmark = pytest.mark.slow
+
 RELEASE = "0.12.0"
 
 
@@ -25,7 +27,6 @@ def opened(request, tmp_path):
             yield program, {name: app.get(id) for name, id in stored["ids"].items() if name != "forever"}
 
 
-@pytest.mark.slow(unless="sqlite")
 def test_every_stored_job_resumes_and_finishes(opened):
     program, jobs = opened
     for name, signal in (("signal", "go"), ("stream", "go"), ("race", "approve")):

@@ -178,7 +178,7 @@ create index rota_history_later on rota_history (reason);
 def test_each_migration_declares_whether_it_is_compatible_with_older_processes(kind: str) -> None:
     steps = queries.migrations(kind)
     assert len({migrate.compatibility(name, text) for _, name, text in steps}) > 1
-    assert migrate.required_version(kind) == 41
+    assert migrate.required_version(kind) == 43
     sizes = dict.fromkeys(re.findall(r"create table (\w+)", "".join(text for _, _, text in steps)), 1)
     scripts = [migrate._transactional(text) for _, _, text in steps]  # a concurrent index is a step of its own
     assert not [lock for text in scripts for lock in locks(text, sizes) if lock.startswith("unknown")]

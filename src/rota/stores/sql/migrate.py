@@ -23,7 +23,7 @@ TABLE = """\
 create table if not exists rota_migrations (version integer primary key, name text not null, applied_at bigint not null);"""
 """Records which migrations have run. It is the only table that no migration creates."""
 
-LAST_RELEASE = 41
+LAST_RELEASE = 43
 """The schema version of the last release, whose workers must run beside those of this one. A migration shuts out older ones."""
 _TOO_OLD = "it is too old for this store: install a newer Rota there"
 
