@@ -113,7 +113,9 @@ def _insert(source: Source, run: Backfill, guard: Guard, wait: bool) -> None:
     task = source.bound._task
     rows = islice(enumerate(source.rows()), run.done, None)
     with progress(["enqueued"]) as show:
-        while jobs := [replace(source.job(row), id=run.job_id(at)) for at, row in islice(rows, source.chunk)]:
+        while jobs := [
+            replace(source.job(row), id=run.job_id(at), resent=not run.is_exact) for at, row in islice(rows, source.chunk)
+        ]:
             with guard():
                 run.is_exact = False  # an insert that raises may still have been committed
                 handles = task.client.enqueue(jobs, None, (task.name, source.bound._options))

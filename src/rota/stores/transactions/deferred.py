@@ -13,7 +13,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros, machine_now
 from rota.codec.failures import kind_and_message
-from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge, StoreUnavailable
+from rota.errors import ConfigError, JobNotFound, MoveRefused, PayloadTooLarge, StoreError, StoreUnavailable
 from rota.model import Inserted, NewJob
 from rota.model.jobs import Envelope
 from rota.stores.base import Store
@@ -125,7 +125,11 @@ class DeferredInsert(Deferred):
             yield f"storing its jobs failed: enqueue {names} again"
 
     def _write(self) -> None:
-        inserted = self.store.insert([self._with_stored_parents(job) for job in self.jobs], self._now())
+        try:
+            inserted = self.store.insert([self._with_stored_parents(job) for job in self.jobs], self._now())
+        except StoreError:
+            self.jobs = [replace(job, resent=True) for job in self.jobs]
+            raise
         self.stored = dict(zip((job.id for job in self.jobs), inserted, strict=True))
 
     def hold_back(self, ids: Container[str]) -> None:

@@ -8,6 +8,8 @@ from contextlib import nullcontext, suppress
 from contextvars import copy_context
 from typing import Any, Protocol
 
+from msgspec.structs import replace
+
 from rota._utils.clock import SECOND, Micros, monotonic
 from rota.codec import Signature
 from rota.errors import ConfigError, StoreUnavailable
@@ -112,6 +114,8 @@ class Sender:
         A repeated insert has the same ids, so it adds no second job unless the first has been deleted.
         """
         jobs = self.unsent.copy()  # one atomic step, because the caller may be adding
+        if self._give_up_at < math.inf:  # the last insert is unconfirmed
+            jobs = {position: replace(job, resent=True) for position, job in jobs.items()}
         retention = self._task.shortest_retention / SECOND
         self._give_up_at = min(self._give_up_at, monotonic() + retention)
         with self.caller():
