@@ -117,6 +117,11 @@ on conflict do nothing
 -- What is stored of a job that finishes: first the columns for `copied_values`, and then six columns that describe its end.
 {kept_columns}, ticket, state, due, finished_at, took, result, reason
 
+-- fragment: unless_twin
+-- Ends an insert into `rota_history` or `rota_attempts`. On Postgres, an insert without `resent` can have stored a job again
+-- while it finished. The records of the first job stay, and such a twin ends like a job whose claim was lost.
+on conflict do nothing
+
 -- fragment: copied_values
 -- The values that the unfinished job `j` keeps when it finishes.
 {j.kept_columns}, j.ticket

@@ -76,6 +76,7 @@ select id, claim, claim - excused, worker, :now, :outcome, case when claimed_at 
        :type, :message, '', :cause
 from rota_jobs
 where id in :ids
+{unless_twin}
 
 -- name: set_cancelled_by
 -- Record which parent caused the cancellation of these jobs.
