@@ -235,9 +235,12 @@ def test_an_insert_whose_reply_is_lost_is_repeated_and_adds_no_job(app, monkeypa
     inverse = inverse_of(app)
     enqueue = app._core.client.enqueue
     calls = itertools.count()
+    sent = set()
 
-    def lose_second_reply(*args):
-        jobs = enqueue(*args)
+    def lose_second_reply(new, *args):
+        assert all(job.resent for job in new if job.id in sent)
+        sent.update(job.id for job in new)
+        jobs = enqueue(new, *args)
         if next(calls) == 1:
             eventually(lambda: all(job.refresh().status == "succeeded" for job in jobs))
             raise StoreUnavailable("connection lost")
