@@ -61,7 +61,8 @@ class IdCollisions:
         put(store, *jobs)
         worker = join(store)
         finish(store, worker, claim(store, worker, limit=1)[0], OUTCOMES["succeeded"])
-        assert store.insert(jobs, now=NOW) == [Inserted(job.id) for job in jobs]
+        for repeat in (jobs, [replace(job, resent=True) for job in jobs]):
+            assert store.insert(repeat, now=NOW) == [Inserted(job.id) for job in jobs]
         assert sum(count.jobs for count in store.counts()) == size
 
     def test_a_job_that_is_resent_after_an_edit_is_not_a_collision(self, store: Store) -> None:
