@@ -256,7 +256,7 @@ class Promises:
         earlier, self.rows = self.rows, {row.id: row for row in listed if row.task != RECEIPT}
         self.receipts = [json.loads(row.row.args)["entry"] for row in listed if row.task == RECEIPT]
         self.check_entries(self.receipts, "enqueues")
-        for id in self.rows.keys() - self.jobs.keys():
+        for id in [id for id in self.rows if id not in self.jobs]:  # in order, so that a schedule's last run counts
             self.jobs[id] = Record(self.rows[id].task, max_attempts=self.rows[id].max_attempts)
             self.scheduled[self.rows[id].task, json.loads(self.rows[id].row.args)["value"]] = seconds(self.rows[id].created_at)
         self._follow_successors()
