@@ -7,6 +7,7 @@ import logging
 import math
 import random
 import time
+import traceback
 from collections import deque
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -26,6 +27,10 @@ EPOCH = 1_800_000_000
 START = 1000.0
 SWITCH = 0.0002
 """The most seconds that a thread takes to wake up."""
+MAX_POLLS = 300
+"""A thread spins if it yields this often in a row without waiting for any time to pass."""
+MAX_CLOCK_READS = 200_000
+"""A thread spins if it reads the clock this often without yielding."""
 
 
 class Process:
@@ -49,6 +54,7 @@ class Kernel:
         self._nanoseconds = round(START * 1e9)
         self._timers: list[tuple[float, int, Thread, int]] = []
         self._order = count()
+        self._clock_reads = 0
         self._main = getcurrent()
         self._closing = False
 
@@ -66,11 +72,23 @@ class Kernel:
             stack.enter_context(patch("rota.stores.shared.write_groups._new_lock", replacements["lock"]))
             stack.enter_context(patch("rota._utils.own_threads._current", Local()))
             stack.enter_context(patch("time.sleep", partial(self._sleep_if_simulated, time.sleep)))
-            stack.enter_context(virtual_time(lambda: self._nanoseconds, lambda: self._nanoseconds + EPOCH * 10**9))
+            stack.enter_context(virtual_time(self._read_clock, lambda: self._nanoseconds + EPOCH * 10**9))
             stack.callback(random.setstate, random.getstate())
             random.seed(self.random.random())  # for the jitter of retries
             stack.callback(self._unwind)
             yield
+
+    def _read_clock(self) -> int:
+        self._clock_reads += 1
+        if self._clock_reads > MAX_CLOCK_READS and hasattr(getcurrent(), "thread"):
+            self._fail_for_spin()
+        return self._nanoseconds
+
+    def _fail_for_spin(self) -> None:
+        """Raise in `run`, and not in the thread, where a worker would handle the error."""
+        self._clock_reads = 0
+        where = "".join(traceback.format_stack(limit=10))
+        self._main.throw(AssertionError(f"the thread {self.current.name} of {self.current.process.name} spins:\n{where}"))
 
     def _sleep_if_simulated(self, real_sleep: Callable[[float], None], seconds: float) -> None:
         """Replace `time.sleep`. Real threads, such as those of the test servers, keep the real clock."""
@@ -89,7 +107,7 @@ class Kernel:
         return thread
 
     def run(self, main: Callable[[], object]) -> None:
-        """Run all threads until `main` returns. Raises any error that ends a thread."""
+        """Run all threads until `main` returns. Raises any error that ends a thread, and fails if a thread spins."""
         first = self.spawn(Process("main"), main)
         while first.is_alive():
             at, _, thread, turn = heapq.heappop(self._timers)
@@ -101,6 +119,7 @@ class Kernel:
             self._nanoseconds = math.ceil(at * 1e9)
             self.now = self._nanoseconds / 1e9
             thread.turn += 1
+            self._clock_reads = 0
             thread.greenlet.switch()
 
     def wake(self, thread: Thread, at: float = 0.0) -> None:
@@ -113,7 +132,11 @@ class Kernel:
         """Block the current thread for this long, or until `wake`."""
         if self._closing:
             raise GreenletExit
-        self.wake(self.current, self.now + seconds)
+        thread = self.current
+        thread.polls = thread.polls + 1 if seconds < 1e-6 else 0
+        if thread.polls > MAX_POLLS:
+            self._fail_for_spin()
+        self.wake(thread, self.now + seconds)
         self._main.switch()
 
     def _unwind(self) -> None:
@@ -186,13 +209,44 @@ class Wakeup(Event):
     def __hash__(self) -> int:
         return self._hash  # the store notifies a set of these, whose order must not depend on their addresses
 
-    def wait(self, timeout: float | None = None) -> bool:
-        notified = super().wait(timeout)
+    def wait(self, timeout: float | None = None, *sockets: Socket) -> bool:
+        if not any(socket.readable for socket in sockets):
+            for socket in sockets:
+                socket.on_arrival = self._changed.notify_all
+            super().wait(timeout)
+            for socket in sockets:
+                socket.on_arrival = None
+        notified = self.is_set()
         self.clear()
         return notified
 
     def close(self) -> None:
         pass
+
+
+class Socket:
+    """The messages that have arrived on a connection and have not been read."""
+
+    def __init__(self) -> None:
+        self.unread: deque[Any] = deque()
+        self.broken = False
+        self.on_arrival: Callable[[], None] | None = None
+
+    @property
+    def readable(self) -> bool:
+        return self.broken or bool(self.unread)
+
+    def put(self, message: object) -> None:
+        self.unread.append(message)
+        self._signal()
+
+    def sever(self) -> None:
+        self.broken = True
+        self._signal()
+
+    def _signal(self) -> None:
+        if self.on_arrival is not None:
+            self.on_arrival()
 
 
 class Future(Event):
@@ -261,6 +315,8 @@ class Thread:
         self.name = name
         self.turn = 0
         """How often it has been resumed. A timer from an earlier turn is void."""
+        self.polls = 0
+        """How often in a row it has yielded without waiting."""
         self._kernel = kernel
         self._target = target
         self._started = False

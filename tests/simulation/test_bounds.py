@@ -98,7 +98,7 @@ def test_an_empty_queue_with_one_slot_does_not_shrink_the_claims_from_a_distant_
         world.settle()
         assert starts(world, mails)[-1] - starts(world, mails)[100] < 1.3 * 200 * 0.04 / 8
 
-    World(workload="plain", seed=0).check(scenario)
+    World(workload="plain", seed=0, store="generic").check(scenario)
 
 
 def test_the_other_queues_keep_their_weights() -> None:

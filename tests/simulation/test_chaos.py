@@ -9,16 +9,21 @@ from pathlib import Path
 
 import pytest
 
-from simulation.world import WORKLOADS, World, chaos
+from simulation.servers import SERVERS
+from simulation.world import WORKLOADS, World, chaos, rushes
 
 
+@pytest.mark.slow(unless="mixed|sequences|concurrency")
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_promises_hold(workload: str, seed: int) -> None:
-    World(workload=workload, seed=seed).check(chaos)
+    store = list(SERVERS)[(list(WORKLOADS).index(workload) + seed) % len(SERVERS)]
+    World(workload=workload, seed=seed, store=store).check(chaos)
 
 
-def test_a_batch_stays_within_its_rate_after_a_store_error_while_it_is_filled() -> None:
-    World(workload="metered_batches", seed=186).check(chaos)
+@pytest.mark.parametrize("store", SERVERS)
+@pytest.mark.parametrize("workload", ["plain", "wide"])
+def test_promises_hold_in_rushes(workload: str, store: str, seed: int) -> None:
+    World(workload=workload, seed=seed, store=store).check(rushes)
 
 
 @pytest.mark.slow

@@ -76,7 +76,7 @@ def test_a_worker_that_wakes_after_its_lease_starts_no_prefetched_job(kind: str)
         for _ in range(100):
             world.enqueue(kind, seconds=0.002)
         zombie = world.start_worker(concurrency=1)
-        world.wait_until(lambda: running(world) > 5)
+        world.wait_until(lambda: running(world) >= 5)
         world.kernel.sleep(0.002)  # until the reply has arrived
         zombie.freeze(3 * LEASE)
         frozen_at = world.kernel.now
@@ -224,7 +224,7 @@ def test_a_backlog_drains_at_the_rate(latency: float) -> None:
         world.settle()
         assert world.promises.runs[-1].at - world.promises.runs[0].at == pytest.approx(0.99 * 1.025, abs=0.02 + 5 * latency)
 
-    World(workload="rate", seed=1).check(scenario)
+    World(workload="rate", seed=1, store="generic").check(scenario)
 
 
 @pytest.mark.slow
@@ -464,3 +464,18 @@ def test_a_throttled_call_is_retried_whole_although_other_workers_are_idle(kind:
         assert world.counts["calls"] == (10 if kind == "batched" else 5)
 
     World(workload="throttled", seed=seed, kinds=(kind,), max_attempts=5).check(scenario)
+
+
+def test_a_batch_stays_within_its_rate_after_a_store_error_while_it_is_filled() -> None:
+    def scenario(world: World) -> None:
+        link = world.start_worker(concurrency=8)
+        link.inject(lambda call, message: None if call == "claim_items" else 0.0)
+        for _ in range(3):
+            world.enqueue("metered_calls", seconds=2)
+        world.kernel.sleep(1.5)  # the bucket is full again while the first calls run
+        link.restore()
+        for _ in range(60):
+            world.enqueue("metered_calls", seconds=0)
+        world.settle()
+
+    World(workload="metered_batches", seed=0).check(scenario)

@@ -12,24 +12,30 @@ from dataclasses import replace
 from functools import partial
 from subprocess import CalledProcessError
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
 from rota import Every, Limit, MoveRefused, Retry, Rota, State, Step, StoreUnavailable, WaitTimeout, current_job
 from rota._utils.clock import machine_now, to_datetime
-from rota.model import NEVER
+from rota.model import NEVER, Filter
 from rota.model.jobs import Envelope
 from rota.model.workflows import Message
 from rota.rules.messages import inbox_name, posted_name
 from rota.rules.steps.names import wait_name
 from rota.worker import Worker
-from simulation.kernel import Kernel
-from simulation.network import Link, Weather
+from simulation.kernel import Kernel, Process
+from simulation.network import RECHECK, Link, Weather
 from simulation.promises import Bounds, Bucket, Promises, Run, Spec
+from simulation.servers import SERVERS, Server
 
 LEASE = 3.0
 PATIENCE = 60.0
 """Seconds after the last fault by which every job must have ended."""
+STALL = 8.0
+"""The most seconds without faults in which no unfinished job changes. A worker's longest backoff is 6.25 s."""
+IDLE_TURNS = 500
+"""How often a thread of a worker without jobs may wake up in a second."""
 MESSAGES = 5
 """How many messages a conversation has."""
 RIVALS = ("tea", "jam", "tea", "bell", "jam")
@@ -95,9 +101,10 @@ class World(logging.Handler):
     """Use `check`. A scenario may `start_worker`, `enqueue`, disturb the links and `settle`.
 
     `kinds` replaces the kinds of job of the workload.
+    `store` is one of `SERVERS`, which by default take turns by the seed, or "generic" for a measurement.
     """
 
-    def __init__(self, workload: str, seed: int, kinds: tuple[str, ...] = (), max_attempts: int = 100) -> None:
+    def __init__(self, workload: str, seed: int, kinds: tuple[str, ...] = (), max_attempts: int = 100, store: str = "") -> None:
         super().__init__(logging.ERROR)
         self.kernel = Kernel(seed)
         self.random = self.kernel.random
@@ -113,6 +120,8 @@ class World(logging.Handler):
         self.workers: dict[Link, Worker] = {}
         self.weather = Weather()
         self.app = self._declare(Rota("memory://", history=False), None)
+        store = store or list(SERVERS)[seed % len(SERVERS)]
+        self.server = (Server if store == "generic" else SERVERS[store])(self.kernel, self.app)
         self._stopped: set[Link] = set()
         self._options: dict[Link, dict[str, Any]] = {}
         self._saved: set[tuple[str, str]] = set()
@@ -120,7 +129,7 @@ class World(logging.Handler):
         self._served: list[tuple[Link, Run]] = []
         self._sent: dict[str, int] = {}
         """By key, how many messages have been posted to it."""
-        self._name = f"workload {workload}, seed {seed}"
+        self._name = f"workload {workload}, seed {seed}, store {store}"
 
     def check(self, scenario: Callable[[World], object]) -> None:
         """Run the scenario, and fail if it breaks a promise. The trace goes to the captured output."""
@@ -130,7 +139,7 @@ class World(logging.Handler):
 
     def run(self, scenario: Callable[[World], object]) -> Promises:
         log = logging.getLogger("rota")
-        with self.app, self.kernel.installed():
+        with self.app, self.kernel.installed(), self.server.installed():
             self.promises = Promises(self.kernel, self.app.store, LEASE)
             log.addHandler(self)
             try:
@@ -148,7 +157,7 @@ class World(logging.Handler):
     def start_worker(self, concurrency: int | dict[str | None, int], **options: Any) -> Link:
         name = f"w{self.counts['workers']}"
         self.counts["workers"] += 1
-        link = Link(self.kernel, name, self.app.store, LEASE, self.promises.call, self.counts)
+        link = self.server.link(name, LEASE, self.promises.call, self.counts)
         link.weather, link.on_reply = self.weather, partial(self.promises.replied, link)
         app = self._declare(RemoteApp("memory://", history=False), link)
         app.link = link
@@ -183,6 +192,7 @@ class World(logging.Handler):
         task, arguments = self.app.tasks[kind], {"number": number, "seconds": seconds, "fails": fails, "cost": spec.cost}
         id = task.using(**options).enqueue(**({"items": (number, seconds, fails)} if task.batching else arguments)).id
         self.promises.enqueued(id, spec)
+        self.server.publish()
         if kind in ("talking", "choosing"):
             link = Link(self.kernel, "sender", self.app.store, LEASE, lambda _link, _name, call, args: call(*args), self.counts)
             link.weather = Weather(self.weather.latency, lost=0.2)
@@ -330,6 +340,30 @@ class World(logging.Handler):
         ids = list(self.promises.specs)
         while self.kernel.now < until and (ids := [row.id for row in self.app.store.get(ids) if not row.state.final]):
             self.kernel.sleep(0.25)
+
+    def recover(self) -> None:
+        """Like `settle`, and check that jobs keep moving until then, and that the workers rest afterwards."""
+        self.kernel.spawn(Process("watch"), self._watch_progress)
+        self.settle()
+        self.set_weather(Weather())  # with a short latency, a loop of round trips stands out
+        turns = {thread: thread.turn for thread in self.kernel.threads}
+        self.kernel.sleep(1)
+        for link, worker in self.workers.items():
+            name = link.process.name
+            self.promises.require(worker.trouble is None, f"progress: {name} gave up: {worker.trouble}")
+            most = max(thread.turn - before for thread, before in turns.items() if thread.process is link.process)
+            self.promises.require(most <= IDLE_TURNS, f"spin: a thread of {name} woke {most} times in an idle second")
+
+    def _watch_progress(self) -> None:
+        unfinished = Filter(tuple(state for state in State if not state.final))
+        before, changed_at = set(), self.kernel.now
+        while self.kernel.now < max(changed_at, *(link.faults_end for link in (*self.workers, *self._stopped))) + STALL:
+            self.kernel.sleep(0.5)
+            rows = [row for row in self.app.store.find(unfinished, 1000) if row.task != "periodic"]
+            jobs = {(self.promises.specs[row.id].number, row.state.value, row.claim) for row in rows}
+            if jobs != before or not jobs:
+                before, changed_at = jobs, self.kernel.now
+        self.promises.require(False, f"progress: these jobs have not changed for {STALL} s without a fault: {sorted(before)}")
 
     def _spec(self, number: int, kind: str) -> Spec:
         spec = Spec(number, kind)
@@ -580,34 +614,64 @@ class World(logging.Handler):
         return [run.serial if run.returned else OSError() for run in runs]
 
 
+def generated(scene: Callable[[World], None]) -> Callable[[World], None]:
+    """Make a scene end with `World.recover`. Its few outcomes may be enough for a second request while one is pending."""
+
+    def play(world: World) -> None:
+        with patch("rota.worker.dispatch.fetcher._MIN_PIPELINED_BATCH", world.random.choice((1, 1, 2, 100))):
+            scene(world)
+            world.recover()
+
+    return play
+
+
+@generated
+def rushes(world: World) -> None:
+    """Send rushes of short jobs to idle workers. Some come just as the workers recheck the claims of a lost connection."""
+    rng = world.random
+    world.set_weather(Weather(rng.choice((0.002, 0.005))))
+    links = [world.start_worker(concurrency=rng.choice((4, 8))) for _ in range(2)]
+    for is_after_loss in (False, True, True):
+        world.kernel.sleep(0.5)
+        if is_after_loss:
+            for link in links:
+                link.disconnect(0)
+            world.kernel.sleep(RECHECK - 0.07)
+        world.produce(rng.choice((150, 300)), seconds=0.15, job_seconds=rng.choice((0.005, 0.02)))
+
+
+@generated
 def chaos(world: World) -> None:
     """Run a random workload under random faults."""
     rng = world.random
 
-    def enqueue(jobs: int) -> None:
+    def enqueue(jobs: int, gap: float = 0.0) -> None:
         for _ in range(jobs):
             seconds = rng.uniform(0, rng.choice((longest, longest, 0.002))) if rng.random() < 0.98 else 1.5 * LEASE
             world.enqueue(rng.choice(world.kinds), seconds=seconds, fails=rng.random() < 0.1)
+            if gap:
+                world.kernel.sleep(rng.uniform(0, gap))
 
     def start_worker() -> None:
         slots = rng.choice((1, 2, 4, 8))
         own = {queue: rng.randint(1, slots) for queue in world.queues[1:] if rng.random() < 0.7}
-        world.start_worker(concurrency={None: slots, **own}, prefetch=rng.choice((None, None, None, 0, 3)))
+        link = world.start_worker(concurrency={None: slots, **own}, prefetch=rng.choice((None, None, None, 0, 3)))
+        link.has_listen_url = rng.random() < 0.7  # only Postgres has one
 
     if "ranked" not in world.kinds and rng.random() < 0.4:  # a full queue is passed over, whatever its priorities
         world.queues += ["video", "pdf"]
     longest = rng.choice((0.002, 0.05, 0.5))
     world.set_weather(Weather(rng.choice((0.0005, 0.005)), *(rng.choice((0, 0.005, 0.03)) for _ in range(3))))
-    enqueue(jobs=40)
+    enqueue(jobs=40 if "ranked" in world.kinds else rng.choice((5, 40)))
     for _ in range(rng.randint(2, 3)):
         start_worker()
     for _ in range(8):
         world.kernel.sleep(rng.uniform(0, rng.choice((0.1, 2.0))))
         if "ranked" not in world.kinds:  # a claim may pass a new job for up to a second
-            enqueue(jobs=rng.choice((0, 3, 12)))
+            enqueue(jobs=rng.choice((0, 3, 12)), gap=rng.choice((0, 0.005, 0.1)))
         world.kernel.sleep(rng.uniform(0, 0.05))
         link = rng.choice(list(world.workers))
-        fault = rng.choice(("freeze", "freeze", "cut", "kill", "stop", "cancel"))
+        fault = rng.choice(("freeze", "freeze", "cut", "disconnect", "kill", "stop", "cancel"))
         world.promises.note(f"{fault} {link.process.name}")
         match fault:
             case "freeze":
@@ -615,6 +679,8 @@ def chaos(world: World) -> None:
             case "cut":
                 world.counts["outages"] += 1
                 link.cut_until = world.kernel.now + link.delay()
+            case "disconnect":
+                link.disconnect(0)
             case "kill":
                 world.kill(link)
                 start_worker()
@@ -625,4 +691,3 @@ def chaos(world: World) -> None:
                 ids = [id for id in world.promises.specs if not world.promises.row(id).state.final]
                 for id in rng.sample(ids, min(3, len(ids))):
                     world.cancel(id)
-    world.settle()
