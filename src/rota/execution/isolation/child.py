@@ -37,6 +37,7 @@ from rota.execution.isolation.process_tree import kill_tree, members, terminate_
 from rota.execution.isolation.task_loader import TaskSource, source_of
 from rota.execution.logs.relay import LogSettings, RecordData, log_forwarded
 from rota.execution.outcomes import classify_error, conclude, not_started, refusal_to_begin, timed_out
+from rota.execution.shortages import NO_PROCESS, log_shortage
 from rota.execution.stacks import note_stack
 from rota.model import Cause, Failed, Outcome, Released, Succeeded
 from rota.model.starts import INTERRUPTED_PREFIX
@@ -264,10 +265,10 @@ class Child:
         except OSError as error:
             if error.errno not in _OUT_OF_RESOURCES:
                 raise
-            log.error("cannot start an isolated process: %s", error)
+            log_shortage("isolated process", error)
             attempt.stop_clock()
             attempt.did_not_run()
-            return Released("no process could be started for it", SECOND)
+            return NO_PROCESS
         return None
 
     def start(self, preload: Sequence[TaskSource] = ()) -> None:

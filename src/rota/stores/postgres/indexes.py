@@ -97,8 +97,10 @@ class IndexBuilder:
         """Build in a thread, because a build waits for every older transaction, such as a backup's."""
         if migrate.concurrent_indexes("postgres") and not (self._thread and self._thread.is_alive()):
             self._stopping.clear()
-            self._thread = threading.Thread(target=self._run, name="rota-indexes", daemon=True)
-            self._thread.start()
+            thread = threading.Thread(target=self._run, name="rota-indexes", daemon=True)
+            with suppress(RuntimeError):  # the system is out of threads: the indexes stay pending, and jobs need none of them
+                thread.start()
+                self._thread = thread
 
     def stop(self) -> None:
         """Cancel the thread's build unless it ends within `_EXIT_GRACE`. The next builder starts that index again."""

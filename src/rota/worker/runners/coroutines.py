@@ -3,24 +3,21 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import threading
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import partial
 
-from rota._utils.clock import SECOND
 from rota._utils.loops import EventLoop, ThreadLoop
 from rota.execution.attempt import SHUTDOWN, Attempt
 from rota.execution.outcomes import failed_to_run
 from rota.execution.perform import aperform
+from rota.execution.shortages import NO_LOOP, log_shortage
 from rota.execution.starts import needs_record
 from rota.model import Again, Failed, Outcome, Released
 from rota.tasks.resources.environment import Environment
 from rota.worker.runners.loop_watchdog import LoopOwner, LoopWatchdog
 from rota.worker.slots import Slots
-
-log = logging.getLogger("rota")
 
 _CLOSE_TIMEOUT = 2.0
 """Seconds that the loop has to cancel its jobs at shutdown. A blocked loop ends with the process."""
@@ -56,8 +53,8 @@ class Coroutines:
                 self.watchdog.ensure_thread()
                 self._queued.update(attempts)
         except (RuntimeError, OSError) as error:
-            log.error("no event loop can be started (%s): the job is released", error)
-            self._release(attempts, Released("there was no event loop for it", SECOND))
+            log_shortage("event loop", error)
+            self._release(attempts, NO_LOOP)
             return
         self.call_soon(partial(self._launch, attempts))
         self.watchdog.wake()

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import logging
 import threading
 from collections import deque
 from collections.abc import Callable, Sequence
@@ -10,19 +9,17 @@ from contextvars import Context
 from functools import partial
 from queue import SimpleQueue
 
-from rota._utils.clock import SECOND, monotonic
+from rota._utils.clock import monotonic
 from rota._utils.own_threads import mark_own_thread
 from rota.execution.attempt import Attempt
 from rota.execution.isolation.pool import ChildPool
 from rota.execution.outcomes import failed_to_run
 from rota.execution.perform import perform
+from rota.execution.shortages import NO_THREAD, log_shortage
 from rota.execution.starts import needs_record
-from rota.model import Outcome, Released
+from rota.model import Outcome
 from rota.worker import primitives
 from rota.worker.slots import Slots
-
-log = logging.getLogger("rota")
-
 
 Dispatch = Callable[[], Attempt | None]
 """Dispatches until there is a job for this thread, and returns that job. Returns `None` once the worker has stopped."""
@@ -85,14 +82,14 @@ class Threads:
             try:
                 thread.start()
             except RuntimeError as error:
-                log.error("no thread can be started: %s", error)
+                log_shortage("thread", error)
                 return False
             self._threads.append(thread)
             return True
 
     def _release(self, attempt: Attempt) -> None:
         """Release a job for which no thread could be started, and pass its slot on."""
-        if self._slots.end(attempt, Released("no thread could be started for it", SECOND)):
+        if self._slots.end(attempt, NO_THREAD):
             next_attempt = self._slots.next()
             if next_attempt is not None:
                 self._start_attempts([next_attempt])
