@@ -71,6 +71,7 @@ class Kernel:
             stack.enter_context(patch.multiple(primitives, **replacements))
             stack.enter_context(patch("rota.stores.shared.write_groups._new_lock", replacements["lock"]))
             stack.enter_context(patch("rota._utils.own_threads._current", Local()))
+            stack.enter_context(patch("rota._utils.lock_waits._thread", Local()))
             stack.enter_context(patch("time.sleep", partial(self._sleep_if_simulated, time.sleep)))
             stack.enter_context(virtual_time(self._read_clock, lambda: self._nanoseconds + EPOCH * 10**9))
             stack.callback(random.setstate, random.getstate())

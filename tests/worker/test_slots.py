@@ -121,3 +121,21 @@ def test_a_job_is_released_if_its_thread_cannot_be_started(app: Rota) -> None:
             threading.stack_size(former)
         assert job.wait(PATIENCE).status is State.SUCCEEDED
         eventually(lambda: worker._slots.free == 1)  # the outcome can be stored before the slot is free
+
+
+def test_a_worker_without_threads_reconnects_to_postgres_and_logs_the_shortage_once(postgres_url, monkeypatch, caplog) -> None:
+    monkeypatch.setattr("rota.execution.shortages._logged_at", {})
+    with Rota(postgres_url) as app:
+        quick = app.task(lambda: None, name="quick")
+        with working(app, concurrency=1) as worker:
+            eventually(lambda: worker._scheduler and worker._scheduler.caught_up)
+            eventually(lambda: all(thread.name != "rota-indexes" for thread in threading.enumerate()))
+            former = threading.stack_size((1 << 47) - 4096)
+            try:
+                worker._store.open_channel().close()
+                jobs = quick.enqueue_many([()] * 3)
+                eventually(lambda: all(job.refresh().row.excused for job in jobs))
+            finally:
+                threading.stack_size(former)
+    [line] = [line for line in caplog.messages if "thread" in line]
+    assert line.startswith("no thread can be started")

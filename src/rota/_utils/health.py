@@ -5,7 +5,7 @@ from __future__ import annotations
 from msgspec import Struct
 
 STALL_TOLERANCE = 120.0
-"""Seconds that a thread may wait for the store. Killing the worker would not make the store available."""
+"""Seconds without progress after which a thread counts as hung, at the least."""
 
 
 class Health(Struct, frozen=True):

@@ -1,4 +1,4 @@
-"""Lets a thread run a periodic callback while it waits for SQLite's write lock."""
+"""Lets a thread run a periodic callback while it waits for the store: for SQLite's write lock, or for a server's reply."""
 
 from __future__ import annotations
 
@@ -29,3 +29,13 @@ def acquire(lock: threading.Lock) -> None:
     """Acquire the lock, running this thread's callback during the wait."""
     while not lock.acquire(timeout=_INTERVAL if getattr(_thread, "callback", None) else -1):
         run_callback()
+
+
+@contextmanager
+def holding(lock: threading.Lock) -> Iterator[None]:
+    """Hold a lock that another thread may keep while it waits for the store."""
+    acquire(lock)
+    try:
+        yield
+    finally:
+        lock.release()

@@ -18,9 +18,11 @@ from rota.execution.attempt import Attempt
 from rota.execution.attempt_error import free_error
 from rota.execution.hooks.after import AfterHooks, has_after_hooks
 from rota.execution.hooks.relay import Notice
+from rota.execution.shortages import log_shortage
 from rota.model import Completion, Lost
 from rota.stores.base import Store
 from rota.tasks.app_protocol import App
+from rota.worker.stop_log import log_or_go_on
 
 log = logging.getLogger("rota")
 
@@ -101,7 +103,8 @@ class HookThread:
         if thread.is_alive():
             self._abandoned = True
             queued = max(0, self._queue.qsize() - 1)
-            log.error("the worker is stopping while a hook has not returned; hooks are skipped for %d outcomes", queued)
+            message = "the worker is stopping while a hook has not returned; hooks are skipped for %d outcomes"
+            log_or_go_on(logging.ERROR, message, queued)
 
     def _put(self, event: HookEvent) -> bool:
         if self._queue.qsize() >= MAX_BACKLOG or not self._ensure_thread():
@@ -120,7 +123,7 @@ class HookThread:
                 try:
                     thread.start()
                 except RuntimeError as error:
-                    log.error("no thread can be started for hooks: %s", error)
+                    log_shortage("thread for hooks", error, "hooks are skipped")
                     return False
                 self._thread = thread
             return not self._closed

@@ -21,11 +21,11 @@ class Liveness(Protocol):
         ...
 
     def led(self) -> None:
-        """The dispatcher began another step."""
+        """The dispatcher began another step, or still waits for the store."""
         ...
 
     def heartbeat(self) -> None:
-        """The heartbeat thread began another step."""
+        """The heartbeat thread began another step, or still waits for the store."""
         ...
 
     def joined(self, worker: str) -> None:

@@ -10,7 +10,6 @@ import threading
 import time
 from collections.abc import Callable
 from concurrent.futures import Future
-from contextlib import AbstractContextManager
 from queue import SimpleQueue
 from typing import Any
 from uuid import uuid4
@@ -27,7 +26,7 @@ def current_thread() -> threading.Thread:
     return threading.current_thread()
 
 
-def lock() -> AbstractContextManager[object]:
+def lock() -> threading.Lock:
     return threading.Lock()
 
 

@@ -22,6 +22,8 @@ _INTERRUPT_GRACE = 1.0
 log = logging.getLogger("rota")
 _EXIT_GRACE = 5.0
 """Seconds allowed for Python's normal exit."""
+_FLUSH_GRACE = 10.0
+"""Seconds allowed for a forced exit to release permits and flush the logs."""
 
 
 class Shutdown:
@@ -113,6 +115,7 @@ def ensure_exit(status: int, known: Collection[threading.Thread]) -> None:
     remaining = [thread for thread in threading.enumerate() if thread not in known]
     if remaining:
         threading.Thread(target=_force_exit, args=(status, remaining), name="rota-exit", daemon=True).start()
+        threading.Thread(target=_exit_without_flush, args=(status,), name="rota-exit", daemon=True).start()
 
 
 def _force_exit(status: int, remaining: Collection[threading.Thread]) -> None:
@@ -123,4 +126,10 @@ def _force_exit(status: int, remaining: Collection[threading.Thread]) -> None:
     logging.shutdown()
     sys.stdout.flush()
     sys.stderr.flush()
+    os._exit(status)
+
+
+def _exit_without_flush(status: int) -> None:
+    """End the process even if a log that nobody reads blocks both Python's exit and `_force_exit`."""
+    threading.Event().wait(_EXIT_GRACE + _FLUSH_GRACE)
     os._exit(status)

@@ -13,8 +13,7 @@ from rota._utils.clock import monotonic
 from rota.worker import primitives
 from rota.worker.shutdown import Shutdown
 from rota.worker.slots import Slots
-
-log = logging.getLogger("rota")
+from rota.worker.stop_log import log_or_go_on
 
 _GRACE = 4.0
 """Seconds past the shutdown timeout in which to interrupt and release jobs and to leave the store."""
@@ -25,6 +24,7 @@ _CALL_GRACE, _LATE_CALL_GRACE = 1.0, 0.15
 _TICK = 0.1
 _STALL = 0.5
 """Seconds without a step of the dispatcher after which the watchdog stops the jobs in its place."""
+_GIVING_UP = "the store does not respond during shutdown, or the dispatcher is hung: jobs are requeued within a lease"
 
 
 class ShutdownWatchdog:
@@ -99,7 +99,6 @@ class ShutdownWatchdog:
                 self._shutdown.step()
             if monotonic() >= self._give_up_at:
                 self.gave_up = True
-                with suppress(Exception):  # a logging failure must not prevent the stop
-                    log.warning("the store does not respond during shutdown: jobs are requeued when the lease expires")
+                log_or_go_on(logging.WARNING, _GIVING_UP)
                 self._end()
                 return

@@ -55,6 +55,7 @@ def test_the_lease_is_renewed_from_the_request_and_only_if_the_store_knows_the_w
 
 
 def test_a_lost_request_is_checked_again_and_deliveries_stop_before_each_check(parts):
+    """The check at 40 s is the routine one, five leases after the last."""
     worker = parts()
     reconciler = reconciler_of(worker)
     began = monotonic()
@@ -69,4 +70,4 @@ def test_a_lost_request_is_checked_again_and_deliveries_stop_before_each_check(p
             reconciler.reconcile()
             looks.append(second)
         worker.sleep(began + 1.001 * (second + 1) - monotonic())
-    assert (looks, active) == ([0, 5, 20, 50], [*range(6), *range(15, 21), *range(45, 51)])
+    assert (looks, active) == ([0, 5, 20, 40, 50], [*range(6), *range(15, 21), *range(35, 41), *range(45, 51)])

@@ -273,6 +273,43 @@ def test_a_job_handed_to_a_worker_that_stopped_claiming_is_released(store: Store
         assert row(store, job).excused == 1
 
 
+def test_a_job_handed_over_just_before_the_offer_is_withdrawn_is_released(store: Store, monkeypatch) -> None:
+    worker = sleeper(store)
+    jobs = []
+    run = Client.run
+
+    def enqueue_first(*args: Any, **options: Any) -> Any:
+        monkeypatch.setattr(Client, "run", run)
+        jobs.append(queued(store))
+        eventually(lambda: channel._subscriber.ready)
+        return run(*args, **options)
+
+    with open_channel(store) as channel, closing(Wakeup()) as wakeup:
+        assert not offer(channel, worker)
+        monkeypatch.setattr(Client, "run", enqueue_first)
+        channel.wait(0, wakeup)
+        assert (state(store, *jobs), row(store, *jobs).excused) == (State.QUEUED, 1)
+
+
+def test_a_worker_withdraws_its_offer_before_it_reconciles(url: str, monkeypatch) -> None:
+    """Otherwise a job that is handed over meanwhile would be requeued as an orphan, and then run twice."""
+    states = []
+    with Rota(url) as app:
+        task = app.task(lambda: None, name="task")
+        reconcile = type(app.store).reconcile
+
+        def enqueue_first(*args: Any) -> int:
+            states.append(task.enqueue().refresh().status)
+            return reconcile(*args)
+
+        monkeypatch.setattr(type(app.store), "reconcile", enqueue_first)
+        with working(app, queues=["default"]) as worker:
+            eventually(lambda: worker._dispatcher._channel._offered)
+            worker._dispatcher._reconciler.again_at = 0.0  # as if its last step had lasted for the whole delay
+            eventually(lambda: states)
+    assert states[0] is State.QUEUED
+
+
 def test_an_unread_handoff_is_requeued_when_its_worker_leaves(store: Store) -> None:
     worker = sleeper(store)
     with open_channel(store) as channel:

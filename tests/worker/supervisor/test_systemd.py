@@ -12,7 +12,8 @@ from tempfile import TemporaryDirectory
 import pytest
 
 from rota import Rota
-from rota.worker.supervisor.systemd import Notifier
+from rota.worker.liveness import Health
+from rota.worker.supervisor.systemd import Announcer, Notifier
 from support.workers import eventually
 from worker.supervisor.conftest import Launcher
 
@@ -104,3 +105,11 @@ def test_a_missing_notify_socket_is_ignored(monkeypatch: pytest.MonkeyPatch) -> 
     Notifier().ready("well")
     monkeypatch.delenv("NOTIFY_SOCKET")
     Notifier().ready("well")
+
+
+@pytest.mark.parametrize("live", [False, True])
+def test_the_watchdog_is_fed_only_while_the_worker_is_live(monkeypatch: pytest.MonkeyPatch, manager: Manager, live) -> None:
+    monkeypatch.setenv("NOTIFY_SOCKET", manager.address)
+    monkeypatch.setenv("WATCHDOG_USEC", "1000")
+    Announcer(Notifier(), lambda: Health(live, "the store is unavailable")).alive()
+    assert ("WATCHDOG=1" in manager.received) is live

@@ -384,7 +384,7 @@ def _run(worker: Worker, pipe: SupervisorPipe | None) -> int:
     elif "NOTIFY_SOCKET" in os.environ:
         from rota.worker.supervisor.systemd import Announcer, Notifier
 
-        worker.liveness = Announcer(Notifier())
+        worker.liveness = Announcer(Notifier(), worker.health)
     try:
         return worker.run()
     except RotaError:

@@ -10,6 +10,7 @@ from collections.abc import Callable
 from enum import Enum, auto
 from typing import Protocol
 
+from rota._utils import lock_waits
 from rota._utils.clock import monotonic
 
 log = logging.getLogger("rota")
@@ -106,6 +107,7 @@ class Deadline:
         if arrived():
             return 0.0
         self._checked_at = now
+        lock_waits.run_callback()  # this wait has a deadline, so the thread is not hung
         activity = Activity.IDLE if self._probe is None else self._probe.activity()
         if activity is Activity.BUSY:
             self._busy_at = self._excused_at = now

@@ -1,11 +1,12 @@
-"""The reconciler, which finds out after a lost reply which jobs the store considers claimed by this worker."""
+"""The reconciler, which finds out which jobs the store considers claimed by this worker: after a lost reply, and regularly."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from itertools import accumulate
 
-from rota._utils.clock import monotonic
+from rota._utils import lock_waits
+from rota._utils.clock import SECOND, monotonic
 from rota.errors import SchemaMismatch
 from rota.execution.attempt import Attempt
 from rota.model import HeartbeatResult, Report
@@ -21,6 +22,8 @@ _RECHECK_DELAY = 5.0
 """Seconds after a lost connection to reconcile again: until then the server may still execute pending requests."""
 _LATE_RECHECKS = (10.0, 30.0, 60.0, 120.0, 300.0, 600.0)
 """Seconds between further rechecks. A proxy that stalled may deliver a claim long after the worker gave up on it."""
+_ROUTINE_LEASES = 5
+"""The most leases between rechecks. A failover behind a pooler, or a dropped delivery, orphans a job without any error."""
 
 
 class Reconciler:
@@ -51,11 +54,19 @@ class Reconciler:
         """When to reconcile again, from `monotonic`. `None` if no lost request can still be running."""
         self._late: list[float] = []
         """When to schedule each further recheck."""
+        self._routine_interval = _ROUTINE_LEASES * registration.row.lease / SECOND
+        self._routine_at = monotonic() + self._routine_interval
+        """When to schedule a recheck if nothing else has."""
 
     @property
     def active(self) -> bool:
         """Whether reconciliation is due now or later. A job that the store delivers meanwhile would look orphaned."""
         return self.needed or self.again_at is not None
+
+    @property
+    def next_at(self) -> float:
+        """When `update` is next due, from `monotonic`."""
+        return self._routine_at if self.again_at is None else self.again_at
 
     def begin(self) -> None:
         """Record a lost connection. Its pending requests may have run, may have failed or may still run."""
@@ -68,17 +79,22 @@ class Reconciler:
         if self._batches.lost_reply:
             self._batches.lost_reply = False
             self.begin()
-        if self.again_at is not None and monotonic() >= self.again_at:
-            self.needed = True
-            self.again_at = None
-        elif self._late and monotonic() >= self._late[0]:
+        now = monotonic()
+        if self.again_at is not None:
+            if now >= self.again_at:
+                self.needed = True
+                self.again_at = None
+                self._routine_at = now + self._routine_interval
+        elif self._late and now >= self._late[0]:
             del self._late[0]
-            self.again_at = monotonic() + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`
+            self.again_at = now + _RECHECK_DELAY  # meanwhile deliveries stop: see `active`
+        elif now >= self._routine_at:
+            self.again_at = now + _RECHECK_DELAY
 
     def reconcile(self) -> None:
         """Make the store and this worker agree on which jobs the worker holds."""
         worker = self._registration.id
-        with self._batches.claiming:
+        with lock_waits.holding(self._batches.claiming):
             attempts = [attempt for attempt in self._slots.unrecorded() if attempt.worker == worker]
             ended = [attempt for attempt, _ in self._completer.pending.get(worker, ())]
             before = monotonic()

@@ -175,9 +175,10 @@ class Restarter:
 
     def _wait_to_restart(self, reason: str, wait: float) -> None:
         self.down = True
-        with suppress(Exception):  # logging itself may be what failed
-            log.error("the embedded worker crashed (%s); restarting in %.1f s", reason, wait)
         with self._crash_reported(reason, wait):
+            # Logging itself may be what failed. If it blocks, so would the next worker, so the restart waits for it.
+            with suppress(Exception):
+                log.error("the embedded worker crashed (%s); restarting in %.1f s", reason, wait)
             until = monotonic() + wait
             while not (self._stopping.is_set() or self._outdated.is_set()) and self._wakeup.wait(until - monotonic()):
                 self._wakeup.clear()

@@ -8,12 +8,11 @@ from __future__ import annotations
 import os
 import socket
 import sys
+from collections.abc import Callable
 from contextlib import suppress
 
 from rota._utils.clock import monotonic, monotonic_ns
-
-_STALL_TOLERANCE = 120.0
-"""Seconds that a thread may wait for the store. Killing the worker would not make the store available."""
+from rota._utils.health import Health
 
 
 class Notifier:
@@ -70,24 +69,22 @@ def _watchdog() -> float:
 class Announcer:
     """Implements `rota.worker.liveness.Liveness` for a worker that runs under systemd without a supervisor."""
 
-    def __init__(self, notifier: Notifier) -> None:
+    def __init__(self, notifier: Notifier, health: Callable[[], Health]) -> None:
         self._notifier = notifier
         self.every = min(5.0, notifier.feed_every / 2)
-        self._dispatcher_at = self._heartbeat_at = monotonic()
+        self._health = health
         self._loaded = False
 
     def alive(self) -> None:
         if not self._loaded:
             self._loaded = True
             self._notifier.ready("waiting for the store")
-        if monotonic() - min(self._dispatcher_at, self._heartbeat_at) < max(2 * self._notifier.feed_every, _STALL_TOLERANCE):
+        if self._health().live:
             self._notifier.feed()
 
-    def led(self) -> None:
-        self._dispatcher_at = monotonic()
+    def led(self) -> None: ...
 
-    def heartbeat(self) -> None:
-        self._heartbeat_at = monotonic()
+    def heartbeat(self) -> None: ...
 
     def joined(self, worker: str) -> None:
         self._notifier.status("working")
