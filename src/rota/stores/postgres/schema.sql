@@ -586,7 +586,7 @@ create table rota_sequence_locks (
 );
 
 -- The overrides that were changed in a caller's transaction, until a worker has rechecked their held jobs. `key` is empty for a
--- whole limit.
+-- whole limit. A `name` that is an item's context notes a group whose items a worker is to count.
 create table rota_resizes (
     -- Random, because logical replication does not copy a sequence.
     id text collate "C" primary key default gen_random_uuid()::text,

@@ -123,7 +123,7 @@ select min(expires_at) from rota_jobs where {may_expire}
 --   4. Whether links are to be settled.
 --   5. When the next run of a stored schedule is due.
 --   6. Whether the caller must set a timer for the times in columns 1 and 2.
---   7. Whether a caller's transaction has changed sizes whose held jobs are still to be rechecked.
+--   7. Whether `rota_resizes` has notes: changed sizes whose held jobs are to be rechecked, or groups of items to be counted.
 select ({first_due}), ({first_expiry}), :now, ({any_pending_link}), ({next_stored_run}), ({keeps_timers}), ({any_resize})
 
 -- name: lock_expired

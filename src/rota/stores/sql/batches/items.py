@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from rota._utils.clock import SECOND, Micros
 from rota.model import NEVER, Inserted, NewJob
-from rota.model.batches import Group, group_in
+from rota.model.batches import Group, group_in, with_group
 from rota.stores.base.dialect import Command, Params, Queries, QueryCall
 from rota.stores.shared.chunks import has_options, is_linked
 from rota.stores.sql import rows
@@ -83,5 +83,8 @@ class NewItems:
 
 
 def group_params(group: Group, now: Micros | None) -> Params:
-    """Return the parameters of a query about a group's items. `needed_items` is how many stored items fill a batch."""
-    return {"group_id": group.id, "needed_items": group.size, "wait": group.wait, "now": now}
+    """Return the parameters of a query about a group's items.
+
+    `needed_items` is how many stored items fill a batch. `name` stands for the group in a note for `promote`.
+    """
+    return {"group_id": group.id, "needed_items": group.size, "wait": group.wait, "name": with_group(None, group), "now": now}

@@ -74,30 +74,33 @@ update rota_jobs set leads = null where id in :ids and leads and worker = :worke
 -- The items of a group that may join a call and have used no attempt, oldest first.
 select id, state, claim from rota_jobs where {may_join} and claim = excused order by due, id
 
--- fragment: batch_is_full
--- Whether at least `:needed_items` new items wait, and no call is about to collect them. A call is about to collect them if the
--- oldest new item is no longer scheduled, or if the group has a leader that is due.
-case when coalesce((select state from ({new_items} limit 1) as oldest), 'scheduled') <> 'scheduled' then false
-     when (select count(*) from ({new_items} limit :needed_items) as waiting) < :needed_items then false
-     else not exists (select 1 from rota_jobs where {in_group} and due <= (select :now) and leads)
-end
+-- fragment: missing_items
+-- How many new items are missing from `:needed_items`, or null if a call is about to collect the waiting ones. That is so if
+-- the oldest new item is no longer scheduled, or if none is missing and the group has a leader that is due.
+case when coalesce((select state from ({new_items} limit 1) as oldest), 'scheduled') = 'scheduled' then (
+    select :needed_items - count(*)
+    from ({new_items} limit :needed_items) as waiting
+    having count(*) < :needed_items or not exists (select 1 from rota_jobs where {in_group} and due <= (select :now) and leads)
+) end
 
 -- fragment: next_to_lead
 -- Whether a job is to be queued as the leader of a full batch. It is the job `:job_id`, or the oldest item if that parameter is
 -- null. The job must be scheduled, never claimed, and wait for nothing but its batch.
 id = coalesce(:job_id, (select id from ({new_items} limit 1) as oldest))
-and state = 'scheduled' and claim = 0 and {own_time_has_come} and (select {batch_is_full})
+and state = 'scheduled' and claim = 0 and {own_time_has_come} and (select {missing_items}) = 0
+
+-- fragment: batch_of_item
+-- How many items the batch of a new item is still `missing`. It is null unless the item is due within the group's wait.
+select case when {given_delay} between 1 and :wait then {missing_items} end as missing limit 1
 
 -- fragment: insert_item
--- Like `insert_one`. If `:needed_items` other items wait, the new item completes a batch (`fills`), and is queued at once to
--- lead the call. Only an item that is due within the group's wait can do that.
+-- Like `insert_one`. If `:needed_items` other items wait, the new item completes a batch, and is queued at once to lead the
+-- call. `{batch}` is the row of `batch_of_item`.
 insert into rota_jobs (id, task, queue, args, priority, due, state, max_attempts, key, key_waiting, created_at, context, leads)
-select :job_id, :task, :queue, :args, :priority, case when fills then :now else {given_due} end,
-       case when fills or {given_delay} <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,
-       :key_waiting, :now, :context, nullif(fills, false)
-from (
-    select case when {given_delay} between 1 and :wait then {batch_is_full} else false end as fills limit 1
-) as batch
+select :job_id, :task, :queue, :args, :priority, case when missing = 0 then :now else {given_due} end,
+       case when missing = 0 or {given_delay} <= 0 then 'queued' else 'scheduled' end, :max_attempts, :key,
+       :key_waiting, :now, :context, nullif(missing = 0, false)
+from {batch}
 where not exists (select 1 from rota_history where id = :job_id)
 on conflict do nothing
 

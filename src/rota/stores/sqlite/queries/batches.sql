@@ -11,6 +11,9 @@ min
 -- size always starts at character 51, and the wait follows the next comma. The cast ignores the text after the number.
 cast(substr(context, 51 + instr(substr(context, 51, 20), ','), 20) as integer)
 
+-- fragment: batch
+({batch_of_item})
+
 -- name: insert_item
 -- Insert one item, unless its id or key is taken.
 {insert_item}
