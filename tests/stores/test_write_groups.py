@@ -174,6 +174,14 @@ def test_entries_are_written_alone_only_if_their_group_was_certainly_refused(err
     assert tries == [["a", "b"]]
 
 
+def test_an_entry_that_must_not_be_written_twice_waits_however_long_its_group_takes(monkeypatch):
+    monkeypatch.setattr("rota.stores.shared.write_groups._MAX_WAIT", 0)
+    groups = WriteGroups(0)
+    with in_one_group(groups, groups.write, [(job, None, 0, set) for job in "ab"]) as futures:
+        pass
+    assert [each.result(PATIENCE) for each in futures] == [True, True]
+
+
 def test_an_entry_whose_call_has_raised_is_not_written(monkeypatch):
     groups, written = WriteGroups(0), []
     with in_one_group(groups, groups.write, [("a", None, 0, lambda entries: written.extend(entries) or entries)]) as [first]:

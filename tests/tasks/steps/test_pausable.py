@@ -4,6 +4,7 @@ import pytest
 
 from rota import Limit, Rota, current_job
 from rota.execution.steps import pauses
+from rota.execution.steps.run import Run
 from rota.testing import Clock
 
 CUSTOMER = Limit(1, key=lambda customer: customer, name="customer")
@@ -124,3 +125,26 @@ def test_a_job_looks_once_a_second_even_if_its_task_runs_again(store_url, monkey
         sync.enqueue()
         app.drain()
     assert len(calls) == 6
+
+
+@pytest.mark.parametrize(("switch", "seconds"), [("task", 1), ("queue", None)])
+def test_a_job_of_a_paused_task_is_kept_until_other_workers_have_read_the_pause(store_url, monkeypatch, switch, seconds):
+    pause, _ = SWITCHES[switch]
+    waits = []
+
+    async def note_wait(run, call, remaining):
+        waits.append(remaining(lambda: None))
+
+    monkeypatch.setattr(Run, "pause_while", note_wait)
+    with Rota(store_url) as app:
+
+        @app.task(name="sync", pausable=True)
+        def sync() -> None:
+            now = current_job()._attempt.started // 10**9 + 2
+            monkeypatch.setattr(pauses, "monotonic", lambda: now)
+            pause(app)
+            current_job().step("page", int)
+
+        sync.enqueue()
+        app.drain()
+    assert waits[0] == seconds
