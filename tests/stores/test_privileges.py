@@ -127,6 +127,31 @@ def test_the_documented_grants_are_enough(
         assert move(f"sqlite:///{tmp_path}/jobs.db", f"{owner}&schema=back").total
 
 
+STATISTICS = {
+    "views": "pg_stat_activity, pg_stat_database, pg_settings, pg_locks, pg_replication_slots, pg_roles, pg_database",
+    "functions": "function pg_stat_get_activity, pg_stat_get_db_numbackends, pg_show_all_settings, pg_lock_status, "
+    "pg_total_relation_size, pg_notification_queue_usage, pg_is_in_recovery",
+}
+
+
+@pytest.mark.parametrize("hidden", STATISTICS.values(), ids=STATISTICS)
+def test_a_server_may_hide_what_serves_only_a_warning(postgres_server: PostgresServer, hidden: str) -> None:
+    index = "-- Older processes go on.\ncreate index concurrently rota_history_later on rota_history (task);\n"
+    with documented_roles(postgres_server) as (owner, shop):
+        with psycopg.connect(owner.replace("owner@", "postgres@"), autocommit=True) as admin:
+            admin.execute(f"revoke all on {hidden} from public".encode())
+            admin.execute("alter role shop set default_transaction_read_only = on")
+        with Rota(shop, schema="jobs") as monitor:
+            assert monitor.store.health().facts["store"] == "postgres"
+        with newer(index), Rota(owner, schema="jobs", keep_succeeded=0.001) as app:
+            app.migrate()
+            job = app.task(name="receipt")(lambda: None).enqueue()
+            app.drain()
+            with working(app):
+                eventually(lambda: not app.store.get([job.id]) and not app.pending())
+            app.check()
+
+
 @pytest.mark.parametrize("hidden", ["pg_stat_activity", "function pg_stat_get_activity"])
 def test_a_server_may_hide_its_sessions(
     postgres_server: PostgresServer, hidden: str, monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
@@ -141,7 +166,7 @@ def test_a_server_may_hide_its_sessions(
         assert "permission denied" not in caplog.text
         with psycopg.connect(owner) as report:
             report.execute("select from jobs.rota_jobs")
-            with newer(GO_ON), Rota(owner, schema="jobs") as app, pytest.raises(StoreUnavailable, match="may not read it"):
+            with newer(GO_ON), Rota(owner, schema="jobs") as app, pytest.raises(StoreUnavailable, match="may not read them"):
                 app.migrate()
             with newer(index), Rota(owner, schema="jobs") as app:
                 app.migrate()

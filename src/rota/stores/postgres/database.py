@@ -22,6 +22,7 @@ from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect, describe, same_database
 from rota.stores.postgres.indexes import IndexBuilder
 from rota.stores.postgres.migrate import Migrator, schema_params
+from rota.stores.postgres.optional import OptionalReads, is_refusal
 from rota.stores.postgres.pool import PlanMode, Pool
 from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.ranges import Ranges
@@ -112,6 +113,7 @@ class PostgresDatabase:
         self.idle_channel: str | None = None
         self.timer: Micros | None = None
         """When this store's worker will read its timers again."""
+        self.read_optional = OptionalReads(self.read)
         self._ranges = Ranges(self.read)
         self._indexes = IndexBuilder(pool, queries)
 
@@ -319,7 +321,7 @@ class PostgresDatabase:
         return PostgresDialect(self._queries, self._pool.location, self.read, self._pool.address, self._opened, self._identity)
 
     def check_health(self) -> StoreHealth:
-        return health.check(self.read, self._queries)
+        return health.check(self.read, self.read_optional, self._queries)
 
     def _verify_same_database(self, listener: Session) -> None:
         """Raise unless a connection to `listen_url` reaches the store's database.
@@ -453,7 +455,7 @@ class PostgresDatabase:
         try:
             self._migrate()
         except StoreError as error:
-            if isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
+            if is_refusal(error):
                 raise self._schema_mismatch() from error
             if isinstance(error.__cause__, psycopg.errors.ReadOnlySqlTransaction):  # may be temporary, as in a failover
                 raise StoreUnavailable(f"{self._schema_mismatch()}, on the primary: this connection is read-only") from error

@@ -227,7 +227,7 @@ def same_database(one: Row, other: Row) -> bool:
 
 
 def describe(identity: Row) -> str:
-    database, address, since = identity[3:]
+    database, address, since = identity[2:]
     return f"the database {database} at {address} (started {since})"
 
 

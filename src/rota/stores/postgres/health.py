@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from rota.model import StoreHealth, StoreWarning
-from rota.stores.base.dialect import Params, Row
-from rota.stores.postgres.activity import read_sessions
+from rota.stores.base.dialect import Row
 from rota.stores.postgres.errors import NOTIFY_QUEUE_REMEDY
+from rota.stores.postgres.optional import OptionalReads
 from rota.stores.postgres.queries import QueryCatalog
+from rota.stores.sql.database import RunQuery
 
 _CONNECTION_SHARE = 0.9
 """The share of the server's connections in use at which a warning is given."""
@@ -23,72 +24,56 @@ _ENCODINGS = frozenset({"UTF8", "SQL_ASCII"})
 """The database encodings that store any text. SQL_ASCII stores the bytes without converting them."""
 
 
-def check(read: Callable[[str, Params], list[Row]], queries: QueryCatalog) -> StoreHealth:
-    """Return the server's clock, facts and warnings. `read` runs a named query, and opens the store if necessary."""
-    names = {"jobs_table": queries.table("rota_jobs"), "finished_table": queries.table("rota_history")}
-    [row] = read("health", names | {"now": None})
-    (
-        now,
-        server_version,
-        database,
-        live_bytes,
-        history_bytes,
-        synchronous_commit,
-        fsync,
-        autovacuum,
-        standby,
-        read_only,
-        connections,
-        connection_limit,
-        last_migration,
-        isolation,
-    ) = row
-    warnings = _durability(synchronous_commit, fsync)
-    if autovacuum == "off":
-        warnings[StoreWarning.AUTOVACUUM] = "autovacuum is off: the tables will grow and claims become slow; switch it on"
-    if standby:
-        warnings[StoreWarning.REPLICA] = (
-            "this server is a read-only standby: point the URL at the primary, or list all hosts in it"
-        )
-    elif read_only:
-        warnings[StoreWarning.READ_ONLY] = (
-            "default_transaction_read_only is on for this server or database, so jobs can be neither enqueued nor run: "
-            "switch it off, or point the URL at the server that accepts writes"
-        )
-    if connections >= connection_limit * _CONNECTION_SHARE:
-        warnings[StoreWarning.CONNECTIONS] = (
-            f"{connections} of the server's {connection_limit} connections are in use, and further clients will be rejected: "
-            "raise max_connections, run fewer processes, or use a pooler"
-        )
-    if isolation != "read committed":
-        warnings[StoreWarning.ISOLATION] = (
-            f"transactions are {isolation} here, so Postgres aborts those that conflict, and behind a pooler Rota cannot "
-            "choose the level: set default_transaction_isolation to 'read committed' for this user or database"
-        )
-    for pid, user, program, seconds in read_sessions(read, "oldest_transaction", {"timeout": _LONG_TRANSACTION}) or ():
-        warnings[StoreWarning.LONG_TRANSACTION] = (
-            f"a transaction of {user} ({program or 'unnamed'}, process {pid}) is open for {seconds // 60} minutes: "
-            "vacuum cannot clear finished jobs meanwhile, so the tables grow and Rota becomes slower"
-        )
-    [[percent]] = read("notify_queue_usage", {})
-    if percent >= _NOTIFY_QUEUE_PERCENT:
-        warnings[StoreWarning.NOTIFY_QUEUE] = (
-            f"the server's NOTIFY queue is {percent}% full, and once it is full, waking workers fails: {NOTIFY_QUEUE_REMEDY}"
-        )
-    rows = read("encoding_and_grants", {"schema": queries.schema})
-    encoding, _, _ = rows[0]
-    warnings |= _encoding(database, encoding)
-    warnings |= _grants(rows, queries)
+def check(read: RunQuery, optional: OptionalReads, queries: QueryCatalog) -> StoreHealth:
+    """Return the server's clock, facts and warnings, except those whose source is revoked. `read` opens the store if needed."""
+    [row] = read("health", {"now": None})
+    now, server_version, database, synchronous_commit, fsync, autovacuum, read_only, last_migration, isolation, encoding = row
     facts: dict[str, str | int | float] = {
         "store": "postgres",
         "version": server_version,
         "database": database,
         "schema": queries.schema,
-        "live_bytes": live_bytes,
-        # The size of the table `rota_history`. The name of this fact is part of a published release, so it must not change.
-        "history_bytes": history_bytes,
-        "tables": last_migration,
     }
+    warnings = _durability(synchronous_commit, fsync)
+    if autovacuum == "off":
+        warnings[StoreWarning.AUTOVACUUM] = "autovacuum is off: the tables will grow and claims become slow; switch it on"
+    if read_only and optional("is_standby", {}):
+        warnings[StoreWarning.REPLICA] = (
+            "this server is a read-only standby: point the URL at the primary, or list all hosts in it"
+        )
+    elif read_only and optional("read_only_default", {}):
+        warnings[StoreWarning.READ_ONLY] = (
+            "default_transaction_read_only is on for this server or database, so jobs can be neither enqueued nor run: "
+            "switch it off, or point the URL at the server that accepts writes"
+        )
+    for connections, connection_limit in optional("connections", {}) or ():
+        if connections >= connection_limit * _CONNECTION_SHARE:
+            warnings[StoreWarning.CONNECTIONS] = (
+                f"{connections} of the server's {connection_limit} connections are in use, and further clients will be "
+                "rejected: raise max_connections, run fewer processes, or use a pooler"
+            )
+    if isolation != "read committed":
+        warnings[StoreWarning.ISOLATION] = (
+            f"transactions are {isolation} here, so Postgres aborts those that conflict, and behind a pooler Rota cannot "
+            "choose the level: set default_transaction_isolation to 'read committed' for this user or database"
+        )
+    for pid, user, program, seconds in optional("oldest_transaction", {"timeout": _LONG_TRANSACTION}) or ():
+        warnings[StoreWarning.LONG_TRANSACTION] = (
+            f"a transaction of {user} ({program or 'unnamed'}, process {pid}) is open for {seconds // 60} minutes: "
+            "vacuum cannot clear finished jobs meanwhile, so the tables grow and Rota becomes slower"
+        )
+    names = {"jobs_table": queries.table("rota_jobs"), "finished_table": queries.table("rota_history")}
+    for live_bytes, history_bytes, percent in optional("space_used", names) or ():
+        # `history_bytes` is the size of `rota_history`. The name is part of a published release, so it must not change.
+        facts |= {"live_bytes": live_bytes, "history_bytes": history_bytes}
+        if percent >= _NOTIFY_QUEUE_PERCENT:
+            warnings[StoreWarning.NOTIFY_QUEUE] = (
+                f"the server's NOTIFY queue is {percent}% full, and once it is full, waking workers fails: "
+                f"{NOTIFY_QUEUE_REMEDY}"
+            )
+    warnings |= _encoding(database, encoding)
+    warnings |= _grants(optional("exposing_grants", {"schema": queries.schema}) or (), queries)
+    facts["tables"] = last_migration
     return StoreHealth.named(now, warnings, facts)
 
 
@@ -119,7 +104,7 @@ def _encoding(database: str, encoding: str) -> dict[StoreWarning, str]:
 
 def _grants(rows: Sequence[Row], queries: QueryCatalog) -> dict[StoreWarning, str]:
     # The application may have tables that start with rota_ too. `qualify` changes only the names of Rota's own.
-    granted = [(role, table) for _, role, table in rows if table is not None and queries.qualify(table) != table]
+    granted = [(role, table) for role, table in rows if queries.qualify(table) != table]
     if not granted:
         return {}
     public = {table for role, table in granted if role == "public"}

@@ -13,9 +13,9 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import RotaError, StoreError
 from rota.model import Migration
-from rota.stores.postgres.activity import read_sessions, sees_sessions
 from rota.stores.postgres.connection import Connection
 from rota.stores.postgres.migrate import schema_params
+from rota.stores.postgres.optional import run_optional
 from rota.stores.postgres.pool import Pool
 from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
@@ -146,8 +146,13 @@ class IndexBuilder:
         """Wait briefly for the open transactions that a build would wait for, and return whether they have ended."""
         give_up_at = monotonic() + _PATIENCE
         params = {"names": sorted({self._queries.table(index.table) for index in migrate.concurrent_indexes("postgres")})}
-        query = "transactions_before_build" if sees_sessions(session.run) else "table_users_before_build"
-        older = set(map(tuple, session.run(query, params)))
+        for query in ("transactions_before_build", "table_users_before_build"):
+            if (found := run_optional(session, query, params)) is not None:
+                break
+        else:
+            log.warning("an index is left for a worker to build, because this user may not see open transactions in pg_locks")
+            return False
+        older = set(map(tuple, found))
         while older and monotonic() < give_up_at:
             time.sleep(_POLL)
             older.intersection_update(map(tuple, session.run(query, params)))
@@ -161,7 +166,7 @@ class IndexBuilder:
 
     def _build(self, session: Session, connection: Connection, index: ConcurrentIndex) -> str:
         log.info("building the index %s", index.name)
-        for pid, user, program, _ in read_sessions(session.run, "oldest_transaction", {"timeout": "1 second"}) or ():
+        for pid, user, program, _ in run_optional(session, "oldest_transaction", {"timeout": "1 second"}) or ():
             log.warning(
                 "the build of the index %s may have to wait for a transaction of %s (%s, process %s); jobs are not delayed",
                 index.name,
@@ -187,5 +192,7 @@ class IndexBuilder:
         # dropped an index on purpose.
         if not 0 < (version or 0) <= migrate.newest("postgres"):
             return []
-        valid = {name for (name,) in session.run("valid_indexes", schema_params(self._queries))}
-        return [index for index in indexes if index.name not in valid]
+        valid = run_optional(session, "valid_indexes", schema_params(self._queries))
+        if valid is None:
+            return []
+        return [index for index in indexes if (index.name,) not in map(tuple, valid)]

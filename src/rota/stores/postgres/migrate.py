@@ -12,7 +12,7 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.base.dialect import Params, Row
-from rota.stores.postgres.activity import read_sessions
+from rota.stores.postgres.optional import run_optional
 from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
 from rota.stores.postgres.stalled import idle_timeout_call
@@ -191,12 +191,12 @@ class Migrator:
         return True
 
     def _migration_lock_holders(self) -> list[Row] | None:
-        return read_sessions(self._session.run, "migration_lock_holders", schema_params(self._session.queries))
+        return run_optional(self._session, "migration_lock_holders", schema_params(self._session.queries))
 
     def _table_holders(self) -> list[Row] | None:
         if not self._table:
             return []
-        return read_sessions(self._session.run, "table_lock_holders", {"table": self._session.queries.table(self._table)})
+        return run_optional(self._session, "table_lock_holders", {"table": self._session.queries.table(self._table)})
 
     def _blocked(self) -> StoreUnavailable:
         table = self._table
@@ -217,7 +217,7 @@ def schema_params(compiled: QueryCatalog) -> Params:
 def describe_holders(sessions: Sequence[Row] | None) -> str:
     """Describe the sessions that hold a lock, so that an operator can find them. `None` means that they are hidden."""
     if sessions is None:
-        return "pg_stat_activity shows who holds the lock, but this user may not read it"
+        return "pg_locks and pg_stat_activity show who holds the lock, but this user may not read them"
     return "; ".join(map(_describe_holder, sessions)) or "the lock has since been released"
 
 

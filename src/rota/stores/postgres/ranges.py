@@ -25,11 +25,11 @@ from itertools import groupby
 from typing import NamedTuple, cast
 
 import msgspec
-import psycopg
 
 from rota._utils.clock import Micros, monotonic
 from rota.errors import StoreError
 from rota.stores.base.dialect import Params, QueryCall, Row
+from rota.stores.postgres.optional import is_refusal
 from rota.stores.sql.queries import IN_RANGES
 from rota.stores.sql.rows import MERGE_FROM, as_json
 
@@ -238,7 +238,7 @@ class Ranges:
         try:
             [(has_old_snapshot, self._mark, server, connections)] = self._read("horizon", {"mark": self._mark})
         except StoreError as error:
-            if not isinstance(error.__cause__, psycopg.errors.InsufficientPrivilege):
+            if not is_refusal(error):
                 raise
             self._is_refused = True
             self._check_at = now + _REFUSED_INTERVAL

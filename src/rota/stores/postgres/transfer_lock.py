@@ -12,8 +12,8 @@ import psycopg
 
 from rota.errors import StoreError, StoreUnavailable
 from rota.model import TransferLock
-from rota.stores.postgres.activity import read_sessions
 from rota.stores.postgres.migrate import describe_holders, how_to_terminate
+from rota.stores.postgres.optional import run_optional
 from rota.stores.postgres.session import Session
 from rota.stores.postgres.stalled import idle_timeout_call
 from rota.stores.shared import transfer_lock
@@ -64,7 +64,7 @@ class TransferLocker:
                 self._session.run("set_lock_timeout", {"timeout": f"{_LOCK_TIMEOUT}s"})
                 return func()
         except psycopg.errors.LockNotAvailable as error:
-            holders = read_sessions(self._session.run, "table_lock_holders", {"table": self._queries.table(self._table)})
+            holders = run_optional(self._session, "table_lock_holders", {"table": self._queries.table(self._table)})
             raise StoreUnavailable(
                 f"cannot lock the store for a transfer: transactions that write to {self._table} of Postgres at "
                 f"{self._location} did not end within {_LOCK_TIMEOUT:g} s: {describe_holders(holders)}. Wait until the lock is "

@@ -1,9 +1,8 @@
 -- Postgres's queries for transfers.
 
 -- name: server_identity
--- The server's start time and the ids of the database and the jobs table, then a description for messages.
+-- The server's start time, the id of the jobs table and the database's name, then a description for messages.
 select (extract(epoch from pg_postmaster_start_time()) * 1000000)::bigint,
-       (select oid::bigint from pg_database where datname = current_database()),
        (select c.oid::bigint
         from pg_class as c join pg_namespace as n on n.oid = c.relnamespace
         where n.nspname = :schema and c.relname = :jobs_table),
@@ -66,10 +65,9 @@ on conflict (name, key) do update set look_at = excluded.look_at
 
 -- name: transfer_lock
 -- The transfer lock, which is stored as a comment on the trigger function.
-select obj_description(p.oid, 'pg_proc')
-from pg_proc as p
-join pg_namespace as n on n.oid = p.pronamespace
-where n.nspname = :schema and p.proname = 'rota_sealed'
+select obj_description(sealed, 'pg_proc')
+from to_regproc(quote_ident(:schema) || '.rota_sealed') as sealed
+where sealed is not null
 
 -- name: bypass_transfer_lock
 -- Let this transaction write despite the transfer lock.
