@@ -63,6 +63,7 @@ ONE_BATCH = (
     "test_a_dump_continues_after_any_id",
     "test_a_missed_start_is_reserved_anew_after_all_others",
     "test_an_items_wait_begins_when_its_parents_have_ended_and_does_not_make_it_expire",
+    "test_jobs_that_were_requeued_in_several_queues_do_not_pass_those_held_again",
     "test_jobs_whose_waiting_keys_were_taken_by_other_jobs_do_not_block_promotion",
     "test_fairness_key_with_expensive_jobs_gets_its_turns",
     "test_pruning_deletes_more_partitions_than_its_limit_on_jobs",
