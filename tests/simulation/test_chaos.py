@@ -13,13 +13,14 @@ from simulation.servers import SERVERS
 from simulation.world import WORKLOADS, World, chaos, rushes
 
 
-@pytest.mark.slow(unless="mixed|sequences|concurrency")
+@pytest.mark.slow(unless="mixed")
 @pytest.mark.parametrize("workload", WORKLOADS)
 def test_promises_hold(workload: str, seed: int) -> None:
     store = list(SERVERS)[(list(WORKLOADS).index(workload) + seed) % len(SERVERS)]
     World(workload=workload, seed=seed, store=store).check(chaos)
 
 
+@pytest.mark.slow(unless="plain|postgres")
 @pytest.mark.parametrize("store", SERVERS)
 @pytest.mark.parametrize("workload", ["plain", "wide"])
 def test_promises_hold_in_rushes(workload: str, store: str, seed: int) -> None:
