@@ -22,7 +22,7 @@ batch
 -- fragment: unseen_writers
 -- At least the number of transactions that began to write before this one, and that this statement does not see.
 (select count(*) from pg_snapshot_xip(pg_current_snapshot()))
-+ (pg_current_xact_id()::text::bigint - pg_snapshot_xmax(pg_current_snapshot())::text::bigint)
++ greatest(0, pg_current_xact_id()::text::bigint - pg_snapshot_xmax(pg_current_snapshot())::text::bigint)
 
 -- fragment: note_group
 -- Transactions that commit together do not see each other's items. This has `promote` count the group `:name` afterwards.
@@ -33,13 +33,14 @@ insert into rota_resizes (name, key) select :name, ''
 -- group is due first, because workers read their timers again at that time. The earlier item must be due more than `span` from
 -- now, so that this insert has committed by then. `state || ''` keeps the planner from choosing an index on the state.
 -- The group is noted if the commit may come at any time, or if one item from each unseen writer would fill the batch. A writer
--- of several items notes the group itself. A note is a timer that is due now.
+-- of several items notes the group itself. Of two writers that overlap, the later one has an unseen writer, and only then is
+-- the note a timer that is due now. Any other note waits for the next poll.
 with batch as ({batch_of_item}),
 added as ({insert_item} returning queue, state),
 noted as (
     {note_group} from added
     where state = 'scheduled' and (:span = :never or (select missing <= {unseen_writers} from batch))
-    returning 0 as timer_in
+    returning case when {unseen_writers} > 0 then 0 end as timer_in
 )
 select case
     when state = 'scheduled' and timer_in is null and (
@@ -79,7 +80,7 @@ returning {claimed_columns}
 -- name: start_full_batch
 -- If a group has a full batch, queue an item to lead its call, and wake a worker. After an insert, `job_id` is one of the
 -- inserted jobs, so that the caller's transaction locks no other job. Otherwise `job_id` is null, and the oldest item leads.
--- If no item is queued, the group is noted and the timekeepers are woken, unless `name` is null.
+-- If no item is queued, the group is noted as in `insert_item`, unless `name` is null.
 with arrived as (
     update rota_jobs
     set state = 'queued', due = :now, leads = true
@@ -88,6 +89,6 @@ with arrived as (
 ),
 noted as (
     {note_group} where :name is not null and not exists (select 1 from arrived)
-    returning case when :notifies or :job_id is null then ({wake_timekeepers}) end
+    returning case when (:notifies or :job_id is null) and {unseen_writers} > 0 then ({wake_timekeepers}) end
 )
 select id, ({wake_for_arrived}) from arrived where :notifies or :job_id is null
