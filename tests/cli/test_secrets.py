@@ -266,7 +266,7 @@ def routes(shop: Shop, value: str) -> Iterator[tuple[str, str]]:
 def open_shop(url: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Callable[[str], Shop]]:
     """Opens a shop, and makes it the app of the commands."""
     monkeypatch.setattr("rota.tasks.map.run._EXPLAIN_AFTER", 0)
-    monkeypatch.setattr("rota.cli.commands.worker.ensure_exit", lambda *_: None)  # it could end the test's process
+    monkeypatch.setattr("rota.cli.commands.worker.ensure_exit", lambda *_, **__: None)  # it could end the test's process
     module = ModuleType("secret_shop")
     monkeypatch.setitem(sys.modules, module.__name__, module)
     monkeypatch.setenv("ROTA_APP", "secret_shop:app")

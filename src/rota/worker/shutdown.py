@@ -23,7 +23,7 @@ log = logging.getLogger("rota")
 _EXIT_GRACE = 5.0
 """Seconds allowed for Python's normal exit."""
 _FLUSH_GRACE = 10.0
-"""Seconds allowed for a forced exit to release permits and flush the logs."""
+"""Seconds allowed for the forced exit of a hung worker to release permits and flush the logs."""
 
 
 class Shutdown:
@@ -106,15 +106,18 @@ def _released(attempt: Attempt, reason: str) -> Released:
     return Released("the lease was lost" if attempt.stop == LOST else reason, keeps_position=attempt.started is None)
 
 
-def ensure_exit(status: int, known: Collection[threading.Thread]) -> None:
+def ensure_exit(status: int, known: Collection[threading.Thread], *, is_hung: bool = False) -> None:
     """Force the process to exit with this status in a few seconds if threads other than `known` are still running.
 
     Call this last, so that the program's own cleanup has time to run. At exit Python waits for threads such as those of
     `asyncio.to_thread`. A thread left by a released job could keep the process alive until a supervisor kills it.
+
+    The logs are flushed however long that takes, unless the worker `is_hung`: they may be the cause.
     """
     remaining = [thread for thread in threading.enumerate() if thread not in known]
     if remaining:
         threading.Thread(target=_force_exit, args=(status, remaining), name="rota-exit", daemon=True).start()
+    if remaining and is_hung:
         threading.Thread(target=_exit_without_flush, args=(status,), name="rota-exit", daemon=True).start()
 
 

@@ -21,6 +21,7 @@ def log_or_go_on(level: int, message: str, *args: object) -> None:
             log.log(level, message, *args)
 
     thread = primitives.thread("rota-stop-log", copy_context().run, write)
+    thread.daemon = False  # the program's exit waits for a slow handler
     try:
         thread.start()
     except RuntimeError:  # the interpreter is exiting, or the system is out of threads

@@ -315,7 +315,7 @@ def worker(
         # A program that has called a burst goes on after it. Any other stop is meant for the whole process.
         is_burst_done = instance.burst is not None and instance.burst.is_done
         if not is_burst_done or pipe is not None or owns_process(ctx):
-            ensure_exit(status, known)
+            ensure_exit(status, known, is_hung=instance._is_hung)
     ctx.exit(status)
 
 
