@@ -7,10 +7,13 @@ import sqlite3
 import threading
 from collections.abc import Iterator
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import Any
 
+import anyio.to_thread
 import pytest
+from asgiref.sync import sync_to_async
 
 from rota import Rota
 from rota._utils.clock import SECOND, machine_now
@@ -28,7 +31,14 @@ def await_delay(worker: Worker[Rota]) -> None:
     eventually(lambda: any(delay.check_at for delay in list(worker._slots.delays.values())))
 
 
-@pytest.mark.parametrize("kind", ["sync", "to_thread"])
+IN_THREAD = {
+    "to_thread": asyncio.to_thread,
+    "sync_to_async": lambda call, *args: sync_to_async(call)(*args),
+    "anyio": partial(anyio.to_thread.run_sync, abandon_on_cancel=True),
+}
+
+
+@pytest.mark.parametrize("kind", ["sync", *IN_THREAD])
 def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: StartTimeout, kind: str) -> None:
     go = threading.Event()
     saved = []
@@ -40,7 +50,7 @@ def test_the_newest_call_of_a_debounce_writes_last(app: Rota, start_timeout: Sta
         saved.append(version)
 
     async def save_in_thread(version: int) -> None:
-        await asyncio.to_thread(save, version)
+        await IN_THREAD[kind](save, version)
 
     task = app.task(save if kind == "sync" else save_in_thread, key="document", replace=True, timeout=0.01)
     other = app.task(lambda: None, name="other")

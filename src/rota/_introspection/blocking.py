@@ -49,6 +49,15 @@ _RUNNERS = {
     ("rota.tasks.declaration.sync_wrappers", "SyncWrapper._run"): "result",
 }
 """The functions in which a thread works for a future."""
+_CONTEXT_RUNNERS = {
+    (_POOL, "_WorkItem.run"): "self.fn",
+    (_POOL, "WorkerContext.run"): "fn",  # since Python 3.14
+    (_ANYIO, "WorkerThread.run"): "context",
+    (_ANYIO, "WorkerThread._run_job"): "context",
+    ("asgiref.sync", "SyncToAsync.thread_handler"): "func",  # in older versions of asgiref
+    ("asgiref.sync", "SyncToAsync.__call__.<locals>.func"): "context",
+}
+"""The functions in which a thread enters its caller's context. Each holds the context, its `run`, or a `partial` of that."""
 _TASK_RUNNERS = {("asgiref.sync", "AsyncToSync.main_wrap"): "call_result"}
 _LOOPS = {("asyncio.runners", "Runner.run"): "task", ("asyncio.base_events", "BaseEventLoop.run_until_complete"): "future"}
 """The functions in which a thread runs an event loop until a future is done."""
@@ -186,6 +195,17 @@ def served_future(frames: Sequence[FrameType], *, by_task: bool = False) -> Any:
     """Return the future for which a thread or a task works, if any."""
     table = _TASK_RUNNERS if by_task else _RUNNERS
     return next((future for frame in reversed(frames) if (future := _lookup(frame, table)) is not None), None)
+
+
+def served_context(frame: FrameType) -> Context | None:
+    """Return the context in which this frame runs a call of `asyncio.to_thread`, `sync_to_async` or AnyIO's `run_sync`."""
+    held = _lookup(frame, _CONTEXT_RUNNERS)
+    if (
+        held is None or _read(frame, "self.queue.unfinished_tasks") == 0
+    ):  # an idle thread of an old AnyIO keeps its last context
+        return None
+    context = getattr(getattr(held, "func", held), "__self__", held)
+    return context if isinstance(context, Context) else None
 
 
 def pool_of(frames: Sequence[FrameType]) -> Any:

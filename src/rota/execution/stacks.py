@@ -7,16 +7,21 @@ import sys
 import threading
 from collections.abc import Iterator
 from contextlib import ContextDecorator
-from contextvars import Context
 from types import FrameType
-from typing import Any, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, NamedTuple, Protocol
 
 from rota._utils.clock import monotonic
 from rota._utils.fork import in_child
+from rota._utils.lazy_modules import LazyModule
 from rota.codec.failures import format_stack
 from rota.codec.remote_errors import Frames, describe_frames
 from rota.model import Claimed
 from rota.tasks.current_job import entered
+
+if TYPE_CHECKING:
+    from rota._introspection import blocking
+else:
+    blocking = LazyModule("rota._introspection.blocking")
 
 _MAX_DEPTH = 10_000
 _STALE_STACK = 2.0
@@ -140,19 +145,15 @@ def _described(frames: list[FrameType]) -> Stack:
 
 
 def job_in_executor(frame: FrameType) -> str | None:
-    """Return the id of the job whose `asyncio.to_thread` this frame runs. That submits `partial(context.run, …)`."""
-    if frame.f_code.co_name != "run" or frame.f_globals.get("__name__") != "concurrent.futures.thread":
-        return None
-    names = frame.f_locals
-    call = names.get("fn") or getattr(names.get("self"), "fn", None)  # a local from Python 3.14 on
-    context = getattr(getattr(call, "func", call), "__self__", None)
-    job = entered(context) if isinstance(context, Context) else None
+    """Return the id of the job for whose coroutine this frame runs a blocking call."""
+    context = blocking.served_context(frame)
+    job = None if context is None else entered(context)
     return None if job is None else job.id
 
 
 @gc_paused
 def jobs_in_executors() -> set[str]:
-    """Return the ids of the jobs for which a thread is working in `asyncio.to_thread`, which cancellation does not stop."""
+    """Return the ids of the jobs for whose coroutines a thread runs a blocking call, which cancellation does not stop."""
     frames = (frame for last in sys._current_frames().values() for frame in outermost_first(last))
     return {job for frame in frames if (job := job_in_executor(frame)) is not None}
 

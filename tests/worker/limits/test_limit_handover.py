@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import threading
 import time
 from collections.abc import Iterator
+from contextlib import suppress
 from typing import Any
 
 import pytest
+from asgiref.sync import sync_to_async
 
 from rota import Limit, Retry, Rota, State
 from rota.model import AdmissionResult
@@ -87,3 +90,27 @@ def test_a_function_that_outlives_a_stop_keeps_its_permit_until_it_returns(app: 
     eventually(lambda: not app.workers())
     app.drain()
     assert [(job.refresh().status, job.attempt) for job in (first, second)] == [(State.SUCCEEDED, 1)] * 2
+
+
+@pytest.mark.slow
+def test_a_coroutine_on_a_closed_loop_keeps_its_permit_only_until_its_thread_returns(app: Rota) -> None:
+    entered, leave = threading.Event(), threading.Event()
+
+    def work() -> None:
+        entered.set()
+        leave.wait(PATIENCE)
+
+    @app.task(concurrency=1)
+    async def stubborn() -> None:
+        with suppress(asyncio.CancelledError):
+            await sync_to_async(work, thread_sensitive=False)()
+        while not leave.is_set():  # as AnyIO's `run_sync` does
+            with suppress(asyncio.CancelledError):
+                await asyncio.sleep(0.01)
+
+    job = stubborn.enqueue()
+    with working(app, shutdown_timeout=0):
+        assert entered.wait(PATIENCE)
+    assert job.refresh().status is State.RUNNING
+    leave.set()
+    eventually(lambda: job.refresh().status is not State.RUNNING and not app.workers())

@@ -122,7 +122,7 @@ class Timeouts:
         attempt.extend_deadline(delay.check_at)
 
     def _is_running(self, attempt: Attempt) -> bool:
-        """Return whether the task function still runs, or a thread that it has started with `asyncio.to_thread`."""
+        """Return whether the task function still runs, or a blocking call that it has passed to a thread."""
         return attempt in self._slots.in_process() or (attempt.task.on_loop and attempt.job.id in jobs_in_executors())
 
     def _abandon(self, attempt: Attempt) -> None:

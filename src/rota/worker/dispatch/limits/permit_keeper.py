@@ -40,7 +40,10 @@ def outlives_stop(slots: Slots, attempt: Attempt) -> bool:
     """Return whether this ended attempt holds permits and its code is still running after a shutdown interrupted it."""
     if not (attempt.permits and attempt.interrupted and attempt.stop == SHUTDOWN):
         return False
-    return attempt in slots.outliving or (attempt.task.on_loop and attempt.job.id in jobs_in_executors())
+    get_loop = getattr(attempt.thread_or_task, "get_loop", None)
+    if attempt in slots.outliving and not (get_loop and get_loop().is_closed()):  # a closed loop never resumes its coroutines
+        return True
+    return attempt.task.on_loop and attempt.job.id in jobs_in_executors()
 
 
 class PermitKeeper:
