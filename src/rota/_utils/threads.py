@@ -169,7 +169,7 @@ def is_thread(thread_or_task: object) -> TypeGuard[threading.Thread]:
 
 async def without_asyncio(call: Callable[[], T]) -> T:
     """Run a blocking call for a coroutine that asyncio does not run: in a thread under Trio, and otherwise directly."""
-    trio = _running_trio()
+    trio = running_trio()
     if trio is None:
         return call()
     result: T = await trio.to_thread.run_sync(partial(copy_context().run, call))
@@ -184,7 +184,7 @@ async def sleep(seconds: float) -> None:
 
 def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[[], None]]:
     """Return a function that sleeps once under asyncio or Trio, and one with which any thread can end that sleep."""
-    trio = _running_trio() if running_loop() is None else None
+    trio = running_trio()
     if trio is not None:
         event = trio.Event()
         call_soon = trio.lowlevel.current_trio_token().run_sync_soon
@@ -213,9 +213,10 @@ def interruptible_sleep() -> tuple[Callable[[float], Awaitable[None]], Callable[
     return sleep, interrupt
 
 
-def _running_trio() -> Any:
+def running_trio() -> Any:
+    """Return the module `trio` if it runs the caller, and no asyncio loop does."""
     trio = imported_module("trio", "lowlevel", "to_thread")
-    if trio is not None:
+    if trio is not None and running_loop() is None:
         with suppress(RuntimeError):
             trio.lowlevel.current_task()
             return trio

@@ -12,6 +12,7 @@ from contextlib import closing
 import anyio
 import psutil
 import pytest
+import trio
 
 from rota import Job, Rota, State, current_job
 from rota.admin.health.problems.kinds import ProblemKind
@@ -207,6 +208,31 @@ def test_a_cancelled_anyio_scope_ends_after_the_jobs_are_released(app: Rota) -> 
         assert (scope.cancelled_caught, job.refresh().status, app.workers()) == (True, State.QUEUED, [])
 
     asyncio.run(serve())
+
+
+@pytest.mark.parametrize("is_lifespan", [False, True], ids=["beside", "lifespan"])
+def test_a_cancelled_trio_scope_ends_after_the_jobs_are_released(app: Rota, is_lifespan: bool, monkeypatch) -> None:
+    begun, closed = threading.Event(), threading.Event()
+
+    @app.task
+    async def slow() -> None:
+        begun.set()
+        await asyncio.Event().wait()
+
+    async def serve() -> None:
+        job = await slow.aenqueue()
+        with trio.CancelScope() as scope:
+            async with (
+                app.lifespan(worker=True, shutdown_timeout=600)(None) if is_lifespan else app.beside(shutdown_timeout=600)
+            ):
+                assert await trio.to_thread.run_sync(begun.wait, PATIENCE)
+                scope.cancel()
+        assert (scope.cancelled_caught, job.refresh().status, app.workers()) == (True, State.QUEUED, [])
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Rota, "close", lambda _: closed.set())
+        trio.run(serve)
+    assert closed.is_set() == is_lifespan
 
 
 def test_a_cancelled_anyio_scope_does_not_wait_for_a_resource_to_open(app: Rota, monkeypatch) -> None:

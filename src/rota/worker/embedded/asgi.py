@@ -69,7 +69,7 @@ class Lifespan:
     async def _close(self) -> None:
         await self._app._core.finish_waiting_calls()
         with sharing_loop():
-            await run_in_thread(partial(copy_context().run, self._app.close), _noop)
+            await run_in_thread(partial(copy_context().run, self._app.close), _noop, shield=True)
 
     def _open(self) -> None:
         try:

@@ -7,11 +7,12 @@ from __future__ import annotations
 
 import atexit
 import logging
+import math
 import os
 import sys
 import threading
 from collections.abc import Callable, Iterable, Sequence
-from contextlib import nullcontext, suppress
+from contextlib import nullcontext
 from contextvars import Context
 from datetime import timedelta
 from functools import partial
@@ -23,7 +24,7 @@ from rota._utils.contexts import inherited
 from rota._utils.fork import in_child
 from rota._utils.loops import EventLoop, running_loop
 from rota._utils.modules import imported_module
-from rota._utils.threads import without_asyncio
+from rota._utils.threads import interruptible_sleep, running_trio, without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
 from rota.rules.queues.choice import QueuesOption, SlotsOption, choose_queues, slots_by_queue
@@ -358,39 +359,40 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None],
     """Run a blocking call in a new thread, because hung calls may occupy all of the event loop's executor threads.
 
     If the caller is cancelled, this calls `on_cancel`, waits for the call to end and then raises the cancellation.
-    A cancelled AnyIO scope ends that wait too, unless `shield` is set.
+    Without `shield`, a cancelled AnyIO scope ends that wait too, and Trio only keeps a call from starting.
     """
-    if (loop := running_loop()) is None:
-        return await without_asyncio(call)
-    import asyncio
-
-    ended: asyncio.Future[None] = loop.create_future()
-
-    def settle(error: BaseException | None) -> None:
-        if not ended.done():
-            ended.set_result(None) if error is None else ended.set_exception(error)
+    trio = running_trio()
+    if running_loop() is None and not (shield and trio):
+        await without_asyncio(call)
+        return
+    sleep, wake = interruptible_sleep()
+    ended = threading.Event()
+    errors: list[BaseException] = []
 
     def run() -> None:
-        error: BaseException | None = None
         try:
             call()
-        except BaseException as raised:  # noqa: BLE001  # raised again in the awaiting coroutine
-            error = raised
-        with suppress(RuntimeError):  # the loop is closed, so nothing awaits the result
-            loop.call_soon_threadsafe(settle, error)
+        except BaseException as error:  # noqa: BLE001  # raised again in the awaiting coroutine
+            errors.append(error)
+        ended.set()
+        wake()
 
     threading.Thread(target=run, name="rota-embedded-call", daemon=True).start()
     try:
-        await asyncio.shield(ended)
-    except asyncio.CancelledError:
-        anyio = imported_module("anyio", "CancelScope") if shield else None
-        # A cancelled AnyIO scope cancels every await. Waiting again each time would spin, and starve the call of the GIL.
-        with nullcontext() if anyio is None else anyio.CancelScope(shield=True):
-            while not ended.done():
-                on_cancel()  # repeated, because it has no effect until the call has begun
-                await asyncio.wait([ended], timeout=0.1)
-        await ended
+        await sleep(math.inf)
+    except GeneratorExit:  # the loop is gone
         raise
+    except BaseException:
+        scopes = trio or imported_module("anyio", "CancelScope")
+        # A cancelled scope cancels every await. Waiting again each time would spin, and starve the call of the GIL.
+        with scopes.CancelScope(shield=True) if shield and scopes else nullcontext():
+            while not ended.is_set():
+                on_cancel()  # repeated, because it has no effect until the call has begun
+                await sleep(0.1)
+        if not errors:
+            raise
+    if errors:
+        raise errors.pop()
 
 
 def _forked_by_multiprocessing() -> bool:
