@@ -1,4 +1,4 @@
-"""A worker forces its own process to exit, but not a program whose burst is complete."""
+"""A worker forces its own process to exit, but not a program whose worker has stopped cleanly."""
 
 import pytest
 
@@ -24,8 +24,12 @@ def linger():
 
 app.task(name="leave")(lambda: threading.Thread(target=linger, daemon=False).start()).enqueue()
 """
-CALLER = """
-call_command("rota", "worker", "--burst", "--log-level=warning")
+BURST = 'call_command("rota", "worker", "--burst", "--log-level=warning")'
+STOPPED = """
+app.task(name="terminate")(lambda: os.kill(os.getpid(), signal.SIGTERM)).enqueue()
+call_command("rota", "worker", "--concurrency=1", "--log-level=warning")
+"""
+GOES_ON = """
 for thread in threading.enumerate():
     if thread.name == "rota-exit":
         thread.join()
@@ -42,12 +46,38 @@ def terminate():
 terminate.enqueue()
 call_command("rota", "worker", "--burst", "--shutdown-timeout=0", "--concurrency=1", "--log-level=warning")
 """
+CANCELLED = """
+import asyncio
+
+@app.task(name="terminate")
+async def terminate():
+    os.kill(os.getpid(), signal.SIGTERM)
+    await asyncio.get_running_loop().run_in_executor(None, linger)  # the thread lacks the job's context
+
+terminate.enqueue()
+call_command("rota", "worker", "--shutdown-timeout=0", "--concurrency=1", "--log-level=warning")
+"""
+HUNG = """
+from rota.worker import watchdog
+from rota.worker.dispatch.dispatcher import Dispatcher
+
+def hang(self):
+    threading.Thread(target=linger, daemon=False).start()
+    os.kill(os.getpid(), signal.SIGTERM)
+    released.wait()
+
+Dispatcher.dispatch, watchdog._GRACE = hang, 0
+call_command("rota", "worker", "--shutdown-timeout=0", "--log-level=warning")
+"""
 
 
-def test_a_program_goes_on_after_call_command_although_a_job_left_a_thread(tmp_path):
-    assert "the program goes on" in python(tmp_path, "-c", SET_UP + CALLER, DATABASES={"default": sqlite(tmp_path)})
+@pytest.mark.parametrize("call", [BURST, STOPPED], ids=["burst", "SIGTERM"])
+def test_a_program_goes_on_after_call_command_although_a_job_left_a_thread(tmp_path, call):
+    assert "the program goes on" in python(tmp_path, "-c", SET_UP + call + GOES_ON, DATABASES={"default": sqlite(tmp_path)})
 
 
-@pytest.mark.parametrize("program", [SHELL, TERMINATED], ids=["manage.py", "SIGTERM in call_command"])
+@pytest.mark.parametrize(
+    "program", [SHELL, TERMINATED, CANCELLED, HUNG], ids=["manage.py", "stuck job", "cancelled job", "hung dispatcher"]
+)
 def test_the_process_exits_although_a_job_left_a_thread(tmp_path, program):
     assert "has kept the process" not in python(tmp_path, "-c", SET_UP + program, DATABASES={"default": sqlite(tmp_path)})

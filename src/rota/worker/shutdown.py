@@ -73,6 +73,7 @@ class Shutdown:
             return
         is_over = self.past_deadline(_INTERRUPT_GRACE)
         for attempt in list(self._slots.in_flight):
+            self._slots.was_forced = True
             if not attempt.interrupted:
                 attempt.interrupt(SHUTDOWN, force=is_over)
         if is_over:

@@ -312,9 +312,8 @@ def worker(
         report_health(instance.health)
         known = threading.enumerate()
         status = _run(instance, pipe)
-        # A program that has called a burst goes on after it. Any other stop is meant for the whole process.
-        is_burst_done = instance.burst is not None and instance.burst.is_done
-        if not is_burst_done or pipe is not None or owns_process(ctx):
+        # A calling program goes on after a clean stop. After any other, a thread could block its exit or overlap a job's rerun.
+        if pipe is not None or owns_process(ctx) or not instance._stopped_cleanly:
             ensure_exit(status, known, is_hung=instance._is_hung)
     ctx.exit(status)
 
