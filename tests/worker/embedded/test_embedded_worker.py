@@ -102,7 +102,7 @@ def test_a_job_that_outlasts_the_shutdown_timeout_is_released_without_using_an_a
     go.set()
 
 
-def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, caplog: pytest.LogCaptureFixture) -> None:
+def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, monkeypatch: pytest.MonkeyPatch) -> None:
     began = threading.Event()
     interrupts = [KeyboardInterrupt()]
 
@@ -111,14 +111,13 @@ def test_ctrl_c_at_the_very_start_of_a_stop_releases_the_jobs(app: Rota, caplog:
         began.set()
         await asyncio.Event().wait()
 
-    def interrupt(record: logging.LogRecord) -> bool:
-        if record.getMessage().startswith("stopping") and interrupts:
+    def interrupt(_level: int, message: str, *_: object) -> None:
+        if message.startswith("stopping") and interrupts:
             raise interrupts.pop()
-        return True
 
     job = linger.enqueue()
-    caplog.set_level(logging.INFO, "rota")
-    with caplog.filtering(interrupt), pytest.raises(KeyboardInterrupt), app.beside(shutdown_timeout=600):
+    monkeypatch.setattr("rota.worker.worker.log_or_go_on", interrupt)
+    with pytest.raises(KeyboardInterrupt), app.beside(shutdown_timeout=600):
         assert began.wait(PATIENCE)
     assert (job.refresh().status, app.workers()) == (State.QUEUED, [])
 
