@@ -10,7 +10,7 @@ from __future__ import annotations
 import gc
 import sys
 import threading
-from collections.abc import Callable, Iterator, Sequence, Sized
+from collections.abc import Callable, Iterable, Iterator, Sequence, Sized
 from contextvars import Context
 from itertools import islice, pairwise, takewhile
 from types import FrameType, FunctionType, MethodType, ModuleType
@@ -146,6 +146,26 @@ def joined_by_future(future: Any) -> list[Any] | None:
         return [inner]
     source = _in_callbacks(future, "_chain_future.<locals>._call_check_cancel", "source")
     return None if source is None or source.done() else [source]
+
+
+def is_shielded(future: Any) -> bool:
+    """Return whether a future or task was passed to `shield`, and that shield has not been cancelled."""
+    return _in_callbacks(future, "shield.<locals>._inner_done_callback", "outer") is not None
+
+
+def awaited_on(loop: object, roots: Iterable[Any]) -> set[Any]:
+    """Return the tasks and futures of this loop among `roots`, and all that they await. Call this on the loop."""
+    found = set()
+    left = list(roots)
+    while left:
+        each = left.pop()
+        if hasattr(each, "get_loop") and each.get_loop() is loop and each not in found:
+            found.add(each)
+            if hasattr(each, "get_coro"):
+                left += joined_by_task(task_frames(each)) or [getattr(each, "_fut_waiter", None)]
+            else:
+                left += joined_by_future(each) or []
+    return found
 
 
 def joined_by_thread(frames: Sequence[FrameType]) -> list[Any] | None:

@@ -63,7 +63,7 @@ def _perform(attempt: Attempt, timed: bool, prepare: Callable[[], None] | None =
         assert task is not None
         if prepare is not None:
             prepare()
-        attempt.on_interrupt(partial(loop.call_soon_threadsafe, task.cancel) if attempt.task.isolated else task.cancel)
+        attempt.on_interrupt(partial(loop.call_soon_threadsafe, task.cancel))
         limit = attempt.timeout if timed else None
         timer = None if limit is None else loop.call_later(limit / SECOND, attempt.interrupt, TIMED_OUT)
         try:

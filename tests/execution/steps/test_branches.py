@@ -1,6 +1,7 @@
 """`Branches` holds a wait while other branches go on, and decides when and until when the job is suspended."""
 
 import asyncio
+import math
 import threading
 import types
 from contextlib import nullcontext
@@ -9,6 +10,7 @@ import pytest
 
 from rota._utils.clock import SECOND
 from rota.errors import StoreUnavailable
+from rota.execution.attempt import TIMED_OUT
 from rota.execution.steps.branches import Branches
 from rota.execution.steps.run import StepCall
 from rota.model.control import Halt, Suspend
@@ -35,6 +37,13 @@ class Flow:
 
     def get_loop(self):
         return self
+
+    def call_soon_threadsafe(self, *args, context): ...
+
+
+class CancelledFlow(Flow):
+    def cancelling(self):
+        return 1
 
 
 def pause(coroutine):
@@ -88,6 +97,7 @@ class Job:
         return self.stopwatch.seconds - began
 
     def end(self, *, has_failed):
+        self.run.has_ended = True
         return self.start(self.branches.end(StepCall("", None, blocking=True), has_failed=has_failed))
 
     @property
@@ -133,12 +143,21 @@ def test_a_wait_is_held_for_a_saved_step_that_the_task_has_yet_to_call(begin):
 
 
 @pytest.mark.parametrize(("timeout", "held"), [(None, 600), (100, 90), (4, 3), (1, 0.5)])
-def test_a_running_step_holds_a_wait_until_shortly_before_the_timeout(job, timeout, held):
+def test_a_step_that_the_task_has_cancelled_holds_a_wait_until_shortly_before_the_timeout(job, timeout, held):
     job.run.attempt.deadline = timeout and job.stopwatch.seconds + timeout
-    job.enter("endless")
+    job.enter("endless", CancelledFlow())
     assert job.seconds_held("wait", signal()) == pytest.approx(held, abs=0.001)
     assert pause(job.end(has_failed=False)) is None
     assert ["without waiting for the step 'endless'" in each for each in job.warnings] == [True]
+
+
+def test_a_step_is_not_given_up_for_a_brief_cancellation_as_by_a_timeout_inside_it(job):
+    job.enter("long", flow := Flow())
+    began = job.stopwatch.seconds
+    job.stopwatch.seconds += HOUR
+    assert job.branches._stops.linger(began) == math.inf
+    flow.cancelling = lambda: 1
+    assert job.branches._stops.linger(began) == pytest.approx(600)
 
 
 def test_the_time_for_running_steps_counts_from_the_last_one_that_ended(job):
@@ -152,12 +171,13 @@ def test_the_time_for_running_steps_counts_from_the_last_one_that_ended(job):
     assert pause(ending) is None
 
 
-@pytest.mark.parametrize(("field", "value"), [("interrupted", True), ("ended", 1)])
-def test_an_attempt_that_is_over_does_not_wait_for_its_steps(job, field, value):
-    job.enter("endless")
+@pytest.mark.parametrize("fields", [{"interrupted": True, "stop": TIMED_OUT}, {"ended": 1}])
+def test_an_attempt_that_has_timed_out_or_ended_does_not_wait_for_a_thread(job, fields):
+    job.enter("endless", threading.Thread())
     ending = job.end(has_failed=True)
     assert pause(ending) is not None
-    setattr(job.run.attempt, field, value)
+    for field, value in fields.items():
+        setattr(job.run.attempt, field, value)
     assert (pause(ending), job.warnings) == (None, [])
 
 

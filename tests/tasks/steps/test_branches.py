@@ -12,7 +12,6 @@ import pytest
 
 from rota import Rota, current_job
 from rota.execution.steps import branches
-from rota.tasks.current_job import attempt_of
 from rota.testing import Clock, drain_through
 from support.patience import PATIENCE
 
@@ -268,17 +267,6 @@ def test_a_running_step_is_saved_when_a_sibling_raises_and_its_branch_stops_ther
     assert (job.refresh().attempt, sorted(effects)) == (1, ["flaky", "mail"])
     drain_through(app, hours=1)
     assert (job.refresh().status, sorted(effects)) == ("succeeded", ["flaky", "flaky", "log", "mail"])
-
-
-def test_an_endless_step_delays_the_suspension_only_until_shortly_before_the_timeout(app, effects):
-    @app.task(timeout=600)
-    async def order() -> None:
-        attempt_of(current_job()).started -= 599 * 10**9  # leaves the steps a second, and the real timer ten minutes
-        await in_task_group(current_job().astep("watch", effects.do, "watch", 60), current_job().areceive("stop"))
-
-    job = order.enqueue()
-    app.drain()
-    assert (job.refresh().status, job.attempt, len(warnings(job))) == ("scheduled", 0, 1)
 
 
 def test_a_wait_in_a_block_suspends_at_once_and_the_running_step_is_saved(app, effects):

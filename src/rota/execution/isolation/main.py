@@ -285,8 +285,8 @@ class IsolatedProcess:
         if (attempt := self.running) is not None and attempt.accept_interruption():
             if not attempt.task.is_coroutine:
                 raise_from_handler(error, frame)
-            elif attempt.cancel is not None:
-                attempt.cancel()
+            else:
+                attempt.cancel_coroutines()
         elif number == signal.SIGTERM:
             self.note_signal(number, frame)
 
