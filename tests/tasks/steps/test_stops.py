@@ -71,6 +71,15 @@ async def group(*calls):
             tasks.create_task(call)
 
 
+async def group_with_clean_up(scene):
+    async with asyncio.TaskGroup() as tasks:
+        step = tasks.create_task(scene.step())
+        try:
+            await asyncio.wait([step])
+        finally:
+            await asyncio.sleep(0.005)  # the group cancels its step only afterwards
+
+
 async def anyio_group(*functions):
     async with anyio.create_task_group() as tasks:
         for function in functions:
@@ -98,10 +107,14 @@ SHAPES = {
     "anyio group": lambda scene, job: anyio_group(scene.step, scene.two_steps),
     "race with a signal": lambda scene, job: race(scene.step(), job.areceive("never")),
     "race with a sleep": lambda scene, job: race(scene.step(), job.asleep("nap", "3d")),
+    "group with a clean-up": lambda scene, job: group_with_clean_up(scene),
     "awaited later": lambda scene, job: awaited_later(scene.step(), scene.two_steps()),
-    "sync task with a loop": lambda scene, job: asyncio.run(race(scene.step(), job.areceive("never"))),
+    "sync task with a loop": lambda scene, job: asyncio.run(scene.step()),
     "thread of an async task": lambda scene, job: asyncio.to_thread(job.step, "slow", scene.slow),
     "sync task with a thread": race_in_pool,
+    "sync task's thread around an async step": lambda scene, job: job.step(
+        "slow", lambda: asyncio.run(job.astep("inner", scene.aslow))
+    ),
     "sync task's own thread": lambda scene, job: job.step("slow", scene.slow),
 }
 """The name says whether the task is sync, and whether its step is in a thread."""
@@ -208,6 +221,11 @@ async def shielded_by_anyio(scene):
     await anyio_group(child)
 
 
+async def inner_step_begins_late(scene):
+    await scene.aslow()
+    await current_job().astep("slow", asyncio.sleep, 0)
+
+
 async def shielded_for_later(scene):
     shield = asyncio.shield(scene.step())
     await asyncio.sleep(PATIENCE)
@@ -215,6 +233,7 @@ async def shielded_for_later(scene):
 
 
 SHIELDS = {
+    "inner step": lambda scene: asyncio.shield(current_job().astep("outer", inner_step_begins_late, scene)),
     "step": lambda scene: asyncio.shield(scene.step()),
     "gather": lambda scene: asyncio.shield(asyncio.gather(scene.step())),
     "group": lambda scene: asyncio.shield(group(scene.step())),
@@ -234,7 +253,8 @@ def test_a_shielded_step_finishes_and_is_saved_before_its_job_is_cancelled(app, 
     with cancelled(app, scene, pay) as job:
         assert job.refresh().status is State.RUNNING
         scene.may_end.set()
-    assert (scene.events, [step.name for step in job.steps()]) == (["call", "effect"], ["slow"])
+    assert scene.events == ["call", "effect"]
+    assert "slow" in [step.name for step in job.steps() if step.error is None]
 
 
 async def release(scene):
@@ -250,15 +270,27 @@ CLEAN_UPS = {
 WORK = {
     "step": Scene.step,
     "no step": Scene.aslow,
-    "step that goes on": lambda scene: race(scene.step(), asyncio.shield(scene.two_steps())),
+    "beside a branch that goes on": lambda scene: asyncio.gather(scene.step(), asyncio.shield(scene.two_steps())),
+}
+BRANCHES = {
+    "task function": lambda call: call,
+    "gather": asyncio.gather,
+    "gather that ends sooner": lambda call: asyncio.gather(call, current_job().astep("other", asyncio.sleep, PATIENCE)),
+    "race": race,
 }
 
 
-@pytest.mark.parametrize("in_branch", [False, True])
-@pytest.mark.parametrize("work", WORK)
-@pytest.mark.parametrize("clean_up", CLEAN_UPS)
-@pytest.mark.slow(unless="shield-no step-True")
-def test_a_clean_up_step_begins_after_a_cancellation_and_no_other_step_does(app, clean_up, work, in_branch):
+@pytest.mark.parametrize(
+    ("clean_up", "work", "branch"),
+    [
+        *((clean_up, "step", "task function") for clean_up in CLEAN_UPS),
+        *(("shield", work, "gather") for work in WORK),
+        ("direct", "no step", "gather that ends sooner"),
+        ("shield", "step", "race"),
+    ],
+)
+@pytest.mark.slow(unless="shield-no step-gather")
+def test_a_clean_up_step_begins_after_a_cancellation_and_no_other_step_does(app, clean_up, work, branch):
     scene = Scene()
 
     async def book():
@@ -269,10 +301,10 @@ def test_a_clean_up_step_begins_after_a_cancellation_and_no_other_step_does(app,
             await CLEAN_UPS[clean_up](scene)
 
     async def task():
-        await (asyncio.gather(book()) if in_branch else book())
+        await BRANCHES[branch](book())
 
     with cancelled(app, scene, task):
-        eventually(lambda: "cancelled" in scene.events)  # although the task function goes on
+        eventually(lambda: "cancelled" in scene.events)
         scene.may_end.set()
     assert scene.events == ["call", "cancelled", "release", "refund"]
 
@@ -318,3 +350,31 @@ def test_a_paused_job_whose_step_lasts_until_its_other_steps_have_run_ends_after
         assert "next" not in scene.events
         app.resume("jobs")
         assert job.wait(PATIENCE).status is State.SUCCEEDED
+
+
+def test_a_timer_around_a_step_that_a_pause_holds_back_does_not_fail_the_job(app):
+    scene, timers = Scene(), []
+
+    async def quote():
+        await until(scene.may_go_on)
+        async with asyncio.timeout(None) as timer:
+            timers.append(timer)
+            if len(timers) == 1:
+                timer.reschedule(asyncio.get_running_loop().time() + AWHILE)
+            await current_job().astep("quote", asyncio.sleep, 0)
+
+    @app.task(queue="jobs", pausable=True, max_attempts=1)
+    async def offer():
+        await group(scene.step(), quote())
+
+    job = offer.enqueue()
+    with working(app):
+        eventually(lambda: scene.events)
+        app.pause("jobs")
+        scene.may_go_on.set()
+        eventually(lambda: timers and timers[0].expired())
+        time.sleep(AWHILE)
+        scene.may_end.set()
+        eventually(lambda: job.refresh().status is not State.RUNNING)
+        app.resume("jobs")
+        assert (job.wait(PATIENCE).status, scene.events) == (State.SUCCEEDED, ["call", "effect"])

@@ -18,6 +18,7 @@ from rota import Job, Rota, State, current_job
 from rota.admin.health.problems.kinds import ProblemKind
 from rota.errors import ConfigError
 from rota.worker.embedded import restarter
+from rota.worker.embedded.worker import run_in_thread
 from support.patience import PATIENCE
 from support.postgres_servers import PostgresServer
 from support.workers import eventually, working
@@ -406,3 +407,19 @@ def test_a_stop_returns_in_bounded_time_although_the_store_is_hung(caplog: pytes
 def _started(server: PostgresServer) -> str:
     server.start()
     return server.url()
+
+
+def test_the_event_loop_keeps_running_while_a_cancelled_call_ends() -> None:
+    cancelled, turned = threading.Event(), threading.Event()
+
+    async def main() -> None:
+        call = asyncio.create_task(run_in_thread(lambda: turned.wait(PATIENCE), cancelled.set))
+        await asyncio.sleep(0)
+        call.cancel()
+        await asyncio.sleep(0.2)
+        assert not call.done()
+        turned.set()
+        await asyncio.wait([call])
+        assert (cancelled.is_set(), call.cancelled()) == (True, True)
+
+    asyncio.run(main())

@@ -9,6 +9,7 @@ from typing import cast
 
 from rota._utils.clock import monotonic
 from rota.errors import StoreError
+from rota.execution.steps.errors import is_cancellation
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.replay import Replay
 from rota.execution.steps.run import Run, StepCall
@@ -44,15 +45,29 @@ class Pauses:
         if call.outer is not None or run.rehearsed is not None or self._app.eager:
             return
         with suppress(StoreError):  # a later step looks again
-            while (stop_at := await self._time_to_stop(call)) is not None and self._replay.is_running:
+            if await self._time_to_stop(call) is not None and self._replay.is_running:
                 if not may_wait():
                     return
-                await _sleep_until(run, call, monotonic() + _POLL_INTERVAL)
-                run.check_not_stopped()
+                await self._wait_for_steps(call)
+            stop_at = self._stop_at
             if stop_at is None or (in_block and await run.io(call, self._has_uncommitted_step)):
                 return
             run.attempt.pause()
             await _sleep_until(run, call, stop_at)
+            run.stop()
+
+    async def _wait_for_steps(self, call: StepCall) -> None:
+        """Wait until no step runs, the pause is over, or a timeout of the job or around this call would make it a failure."""
+        run = self._run
+        until = run.latest_end(monotonic()) or math.inf
+        try:
+            while self._replay.is_running and monotonic() < until and await self._time_to_stop(call) is not None:
+                await _sleep_until(run, call, monotonic() + _POLL_INTERVAL)
+                run.check_not_stopped()
+        except BaseException as error:
+            if not is_cancellation(error) or run.attempt.interrupted:
+                raise
+            run.attempt.pause()
             run.stop()
 
     async def _time_to_stop(self, call: StepCall) -> float | None:

@@ -18,6 +18,7 @@ from typing import Any
 from rota._introspection import blocking
 from rota._utils.clock import monotonic
 from rota._utils.exceptions import causes
+from rota._utils.threads import is_thread
 from rota.execution.steps.errors import is_cancellation
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.leftovers import is_cancelled
@@ -26,8 +27,6 @@ from rota.execution.steps.run import Run, StepCall
 _MAX_LINGER = 600.0
 """Seconds in which no call begins or ends, after which a run without a timeout gives up the steps that its task has left."""
 _POLL_INTERVAL = 0.01
-_TURNS = 10
-"""Turns of the event loop in which the task's own cancellation may reach a step. A second one would end its clean-up."""
 
 _origin: ContextVar[object] = ContextVar("rota_interrupted_task", default=None)
 """The asyncio task that had this context when the job was interrupted. The tasks that it starts afterwards inherit that."""
@@ -76,71 +75,98 @@ class Stops:
         return None
 
     async def wait_for_steps(self, call: StepCall, moved_at: Callable[[], float]) -> None:
-        """Wait for the steps that run on after the task function has ended. An interruption does not end this wait."""
-        attempt = self._run.attempt
+        """Wait for the steps that run on after the task function has ended, or cancel them."""
+        await self._wait_while(call, lambda: self.linger(moved_at()) is not None)
+        since = monotonic()
+
+        def is_cleaning_up() -> bool:
+            tasks = self._run.interrupted_tasks - {self._run.attempt.thread_or_task}
+            is_unfinished = any(is_cancelled(task) and not task.done() for task in tasks)
+            return is_unfinished and self._run.is_patient(max(since, moved_at()))
+
+        # The task's own cancellation goes first. If it reached a step after Rota's, it would cut that step's clean-up short.
+        await self._wait_while(call, is_cleaning_up)
+        if self.is_interrupted or self.has_given_up:
+            with self._run.lock:
+                cancel_steps(self._running(), self._run.interrupted_tasks)
+        if self.is_interrupted:
+            await self._wait_while(call, lambda: is_cleaning_up() or any(map(self._keeps_attempt, self._running())))
+
+    async def _wait_while(self, call: StepCall, condition: Callable[[], bool]) -> None:
+        """The cancellation by which the worker interrupts the attempt does not end this wait."""
         while True:
             try:
-                return await self._run.pause_while(call, lambda _wake: _POLL_INTERVAL if self._must_wait(moved_at()) else None)
+                return await self._run.pause_while(call, lambda _wake: _POLL_INTERVAL if condition() else None)
             except BaseException as error:
-                if not (is_cancellation(error) and self.is_interrupted and attempt.ended is None):
+                if not (is_cancellation(error) and self.is_interrupted and self._run.attempt.ended is None):
                     raise
 
-    def _must_wait(self, moved_at: float) -> bool:
-        if self.linger(moved_at) is not None:
-            return True
-        if (self.is_interrupted or self.has_given_up) and not self._has_cancelled:
-            self._has_cancelled = True
-            cancel_steps(self._running())
-        if not self.is_interrupted:
-            return False
-        # As with a plain step, a thread that has timed out is left behind. An isolated process waits, so that it is killed.
-        leaves_threads = self._run.attempt.is_timed_out and not self._run.attempt.is_terminated
-        return any(not (call.waits or (call.in_thread and leaves_threads)) for call in self._running())
+    def _keeps_attempt(self, call: StepCall) -> bool:
+        """Return whether an interrupted attempt waits for this call. A thread that has timed out is left behind."""
+        attempt = self._run.attempt
+        if call.in_thread and attempt.is_timed_out:
+            return attempt.is_terminated  # only an isolated process that has not ended is killed
+        return not call.waits
 
     def _is_left(self, call: StepCall) -> bool:
-        """Return whether the task has ended, has cancelled this call or, as it cannot cancel a thread, has begun a wait."""
-        if self._run.has_ended:
+        """Return whether the task no longer waits for this call. It cannot cancel a thread, but only go on to a wait."""
+        run = self._run
+        if run.has_ended or (run.stopped is not None and run.deadline is not None):  # a pause must not become a timeout
             return True
         if call.in_thread:
-            return any(each.waits and each.flow is self._run.attempt.thread_or_task for each in self._parked)
+            return any(each.waits and each.flow is run.attempt.thread_or_task for each in self._parked)
         return is_cancelled(call.flow)
 
 
-def is_clean_up(run: Run, call: StepCall) -> bool:
-    """Return whether this step reacts to the interruption of a job that will not run again. Call this from the step's branch.
+def is_exempt(run: Run, call: StepCall) -> bool:
+    """Return whether this step may begin after an interruption. Call this from the step's branch.
 
-    Its branch handles the cancellation, or was started since by an asyncio task that is being cancelled.
+    The step must be part of a shielded step, or of the clean-up of a job that will not run again.
     """
-    has_other_end = run.suspension is not None or (run.stopped is not None and run.stopped.error is not None)
-    if has_other_end or not run.attempt.stops_for_good:
+    if run.suspension is not None or (run.stopped is not None and run.stopped.error is not None):
         return False
+    if call.outer is not None and call.outer.is_spared:
+        return True
+    handles_cancellation = any(map(is_cancellation, causes(sys.exception())))
     origin = _origin.get()
-    return any(map(is_cancellation, causes(sys.exception()))) or (origin is not call.flow and is_cancelled(origin))
+    was_started_in_clean_up = origin is not call.flow and is_cancelled(origin)
+    return run.attempt.stops_for_good and (handles_cancellation or was_started_in_clean_up)
 
 
-def cancel_steps(calls: Iterable[StepCall], main: Any = None, cancel_main: Callable[[], object] | None = None) -> None:
-    """Cancel the async steps among these calls, unless the task shields them. Any thread may call this.
+def interrupt(main: object, calls: Iterable[StepCall], tasks: set[Any]) -> None:
+    """Prepare for the cancellation of `main`, the asyncio task of the task function. Any thread may call this.
 
-    `main` is the asyncio task or thread of a task function that still runs, and `cancel_main` schedules its cancellation.
+    If `main` is a thread, nothing else will cancel its async steps. The job's asyncio tasks are added to `tasks`.
     """
-    steps = [call for call in calls if not (call.waits or call.in_thread)]
-    loops = {flow.get_loop() for flow in (main, *(call.flow for call in steps)) if hasattr(flow, "get_loop")}
-
-    def on_each_loop(callback: Callable[..., None]) -> None:
-        for loop in loops:
-            with suppress(RuntimeError):  # it is closed
-                loop.call_soon_threadsafe(callback, loop, main, steps, context=Context())
-
-    on_each_loop(_note_branches)  # first, because a cancelled shield leaves no trace
-    if cancel_main is not None:
-        cancel_main()
-    on_each_loop(_cancel_later)
+    if is_thread(main):
+        cancel_steps(calls, tasks)
+    else:
+        steps = _async_steps(calls)
+        _on_each_loop([main, *(call.flow for call in steps)], _note_branches, main, steps, tasks)
 
 
-def _note_branches(loop: Any, main: object, steps: list[StepCall]) -> None:
-    """Note which branches on this loop exist, and which steps are shielded."""
+def cancel_steps(calls: Iterable[StepCall], tasks: set[Any]) -> None:
+    """Cancel the async steps among these calls, unless they are shielded or clean up."""
+    steps = _async_steps(calls)
+    _on_each_loop([call.flow for call in steps], _cancel, steps, tasks)
+
+
+def _async_steps(calls: Iterable[StepCall]) -> list[StepCall]:
+    """A step inside a sync step is left out, because the sync step must finish."""
+    return [call for call in calls if not (call.waits or any(each.blocking or each.in_thread for each in call.with_outer()))]
+
+
+def _on_each_loop(flows: Iterable[Any], callback: Callable[..., None], *args: object) -> None:
+    for loop in {flow.get_loop() for flow in flows if hasattr(flow, "get_loop")}:
+        with suppress(RuntimeError):  # it is closed
+            loop.call_soon_threadsafe(callback, loop, *args, context=Context())
+
+
+def _note_branches(loop: object, main: object, steps: list[StepCall], tasks: set[Any]) -> None:
+    """Note the job's asyncio tasks on this loop, and which steps are shielded. A cancelled shield leaves no trace."""
     branches = blocking.awaited_on(loop, [main, *(call.flow for call in steps)])
     for task in (each for each in branches if hasattr(each, "get_coro")):
+        tasks.add(task)
         if (context := blocking.context_of(task)) is not None and _origin not in context:
             context.run(_origin.set, task)
     shielded = blocking.awaited_on(loop, filter(blocking.is_shielded, branches))
@@ -149,12 +175,9 @@ def _note_branches(loop: Any, main: object, steps: list[StepCall]) -> None:
             call.is_spared = True
 
 
-def _cancel_later(loop: Any, main: object, steps: list[StepCall], turns: int = _TURNS) -> None:
-    if turns:
-        loop.call_soon(_cancel_later, loop, main, steps, turns - 1)
-        return
-    awaited = blocking.awaited_on(loop, [main])  # the task has had its cancellation, and has chosen to wait for these
-    tasks: set[Any] = {call.flow for call in steps if not (call.is_over or call.is_spared)}
-    for task in tasks - awaited:
+def _cancel(loop: object, steps: list[StepCall], tasks: set[Any]) -> None:
+    _note_branches(loop, None, steps, tasks)
+    flows: set[Any] = {call.flow for call in steps if not (call.is_over or call.is_spared)}
+    for task in flows:
         if task.get_loop() is loop and not is_cancelled(task):
             task.cancel()

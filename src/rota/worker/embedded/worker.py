@@ -24,7 +24,7 @@ from rota._utils.contexts import inherited
 from rota._utils.fork import in_child
 from rota._utils.loops import EventLoop, running_loop
 from rota._utils.modules import imported_module
-from rota._utils.threads import interruptible_sleep, running_trio, without_asyncio
+from rota._utils.threads import interruptible_sleep, running_trio, sleep, without_asyncio
 from rota.errors import ConfigError
 from rota.rules.options import check_flag
 from rota.rules.queues.choice import QueuesOption, SlotsOption, choose_queues, slots_by_queue
@@ -365,7 +365,7 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None],
     if running_loop() is None and not (shield and trio):
         await without_asyncio(call)
         return
-    sleep, wake = interruptible_sleep()
+    sleep_once, wake = interruptible_sleep()
     ended = threading.Event()
     errors: list[BaseException] = []
 
@@ -379,7 +379,7 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None],
 
     threading.Thread(target=run, name="rota-embedded-call", daemon=True).start()
     try:
-        await sleep(math.inf)
+        await sleep_once(math.inf)
     except GeneratorExit:  # the loop is gone
         raise
     except BaseException:
@@ -388,7 +388,7 @@ async def run_in_thread(call: Callable[[], None], on_cancel: Callable[[], None],
         with scopes.CancelScope(shield=True) if shield and scopes else nullcontext():
             while not ended.is_set():
                 on_cancel()  # repeated, because it has no effect until the call has begun
-                await sleep(0.1)
+                await sleep(0.02)
         if not errors:
             raise
     if errors:
