@@ -44,7 +44,6 @@ class Stops:
         self._parked = parked
         self._awaited_at = 0.0
         """When the task was last seen to wait for a running step."""
-        self._has_cancelled = False
         self.has_given_up = False
 
     @property
