@@ -39,14 +39,14 @@ def in_process():
     pass
 
 
-@pytest.mark.parametrize("function", [coroutine, in_process])
-def test_a_job_that_can_be_interrupted_has_five_seconds_to_stop(parts, function):
+@pytest.mark.parametrize(("function", "grace"), [(coroutine, 5), (in_process, 30)])
+def test_a_job_that_can_be_interrupted_has_some_seconds_to_stop(parts, function, grace):
     worker = parts(function=function, timeout=1, isolated=function is in_process)
     timeouts = Timeouts(worker.slots)
     [hung] = worker.hold()
     worker.slots.start_timer(hung)
     assert (state_after(worker, timeouts, 1), hung.interrupted) == ([], True)
-    assert [state_after(worker, timeouts, seconds) for seconds in (4.99, 0.01)] == [[], [Again]]
+    assert [state_after(worker, timeouts, seconds) for seconds in (grace - 0.01, 0.01)] == [[], [Again]]
 
 
 def test_a_job_that_runs_at_most_once_fails_although_the_thread_that_decides_is_stalled(parts, monkeypatch):

@@ -34,7 +34,9 @@ from rota.worker.slots import Delay, Slots
 log = logging.getLogger("rota")
 
 _INTERRUPT_GRACE = 5.0
-"""Seconds that a coroutine or isolated process has to stop after its timeout before its job is recorded as failed."""
+"""Seconds that a coroutine has to stop after its timeout before its job is recorded as failed."""
+_KILL_GRACE = 30.0
+"""The same for an isolated process. Its job keeps its permits until the kill, which a busy worker may take seconds to send."""
 _POLICY_TIMEOUT = 5.0
 """Seconds that a retry policy has to return."""
 ALL_BLOCKED_TIMEOUT = 60.0
@@ -85,7 +87,7 @@ class Timeouts:
                     self._slots.end_delay(attempt)
                     continue
                 if stoppable:
-                    attempt.extend_deadline(now + _INTERRUPT_GRACE)
+                    attempt.extend_deadline(now + (_KILL_GRACE if attempt.task.isolated else _INTERRUPT_GRACE))
                     continue
             self._abandon(attempt)
 
