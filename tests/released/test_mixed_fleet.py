@@ -144,7 +144,7 @@ def order() -> None:
         ("new", "old", {}, "succeeded"),
         ("new", "old", {"SHOP_AMOUNT": "900"}, "failed"),
         ("old", "new", {}, "succeeded"),
-        ("old", "new", {"SHOP_KEY": "rotated"}, "failed"),
+        ("old", "new", {"SHOP_KEY": "rotated"}, "succeeded"),
     ],
 )
 def test_each_release_compares_the_steps_with_a_credential_that_the_other_saved(

@@ -135,7 +135,7 @@ class Kernel:
             raise GreenletExit
         thread = self.current
         thread.polls = thread.polls + 1 if seconds < 1e-6 else 0
-        if thread.polls > MAX_POLLS:
+        if thread.polls > MAX_POLLS and thread.process.name != "main":  # a scenario may yield after each job of a backlog
             self._fail_for_spin()
         self.wake(thread, self.now + seconds)
         self._main.switch()

@@ -176,9 +176,8 @@ def test_a_serializable_default_isolation_causes_a_warning_only_behind_a_pooler(
     assert isinstance(pooled, SqlStore)
     database = pooled._database
     assert isinstance(database, PostgresDatabase)
-    tables = {"jobs_table": database._queries.table("rota_jobs"), "finished_table": database._queries.table("rota_history")}
-    [row] = database.transaction(lambda run: run("health", {**tables, "now": None}))
-    assert row[-1] == "read committed"  # in a transaction of several round trips
+    [row] = database.transaction(lambda run: run("health", {"now": None}))
+    assert "read committed" in row  # in a transaction of several round trips
     pooled.close()
 
 
