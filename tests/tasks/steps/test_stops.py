@@ -10,7 +10,7 @@ import anyio
 import pytest
 
 from rota import Limit, Rota, State, current_job
-from rota.execution.steps import stops
+from rota.execution.steps import pauses, stops
 from support.patience import PATIENCE
 from support.workers import eventually, working
 
@@ -352,15 +352,21 @@ def test_a_paused_job_whose_step_lasts_until_its_other_steps_have_run_ends_after
         assert job.wait(PATIENCE).status is State.SUCCEEDED
 
 
-def test_a_timer_around_a_step_that_a_pause_holds_back_does_not_fail_the_job(app):
+def test_a_timer_around_a_step_that_a_pause_holds_back_does_not_fail_the_job(app, monkeypatch):
     scene, timers = Scene(), []
+    sleep_until = pauses._sleep_until
+
+    def expire_timer(*args):
+        if timers and timers[0].when() is None:
+            timers[0].reschedule(0)
+        return sleep_until(*args)
+
+    monkeypatch.setattr(pauses, "_sleep_until", expire_timer)
 
     async def quote():
         await until(scene.may_go_on)
         async with asyncio.timeout(None) as timer:
             timers.append(timer)
-            if len(timers) == 1:
-                timer.reschedule(asyncio.get_running_loop().time() + AWHILE)
             await current_job().astep("quote", asyncio.sleep, 0)
 
     @app.task(queue="jobs", pausable=True, max_attempts=1)
