@@ -1,7 +1,7 @@
 """Mistakes that would lose work in silence are refused, and correct programs of the same form are not."""
 
 import sqlite3
-from contextlib import closing, contextmanager
+from contextlib import ExitStack, closing, contextmanager
 from textwrap import dedent, indent
 from typing import Annotated
 
@@ -10,6 +10,7 @@ from fastapi import Depends, FastAPI
 from fastapi.testclient import TestClient
 
 from rota import ConfigError, Rota
+from rota.worker import Worker
 
 SHOP = """
 import asyncio, json, logging, time
@@ -43,12 +44,15 @@ def price(order):
 
 @pytest.fixture
 def declare(tmp_path):
-    def declare(header, body, before=""):
+    def declare(header, body, after=""):
         path = tmp_path / "shop.py"
-        path.write_text(f"{SHOP}\n{dedent(before)}\n{header}\n{indent(dedent(body).replace('; ', chr(10)), '    ')}\n")
-        exec(compile(path.read_text(), str(path), "exec"), {"__name__": "shop"})
+        path.write_text(f"{SHOP}\n{header}\n{indent(dedent(body).replace('; ', chr(10)), '    ')}\n{after}\n")
+        exec(compile(path.read_text(), str(path), "exec"), names)
+        return names["app"]
 
-    return declare
+    names = {"__name__": "shop"}
+    yield declare
+    names["app"].close()
 
 
 PAY = "@app.task\nasync def pay(order, flag=False):"
@@ -73,8 +77,9 @@ PAY = "@app.task\nasync def pay(order, flag=False):"
     ],
 )
 def test_a_send_before_the_transaction_is_refused(declare, body):
+    app = declare(PAY, body, after="declared_later = ship")
     with pytest.raises(ConfigError, match=r"pay sends a job, signal or message in line \d+, before db\.a?get\(\) opens"):
-        declare(PAY, body)
+        app.drain()
 
 
 @pytest.mark.parametrize(
@@ -110,16 +115,34 @@ def test_a_send_before_the_transaction_is_refused(declare, body):
     ids=lambda body: body[:80],
 )
 def test_a_correct_task_with_a_send_above_the_transaction_is_accepted(declare, body):
-    declare(PAY, body)
+    Worker(declare(PAY, body))
 
 
-def test_a_batch_that_sends_before_the_transaction_is_refused(declare):
+def test_a_worker_refuses_a_blueprints_batch_that_sends_before_the_transaction(declare):
+    hook = "@app.on_start\ndef announce(job):\n    log.info('started')"
+    header = "tasks = Blueprint()\n@tasks.batch(size=5, wait=1)\ndef pay(orders):"
+    app = declare(header, "ship.enqueue(orders); db.get()", after=f"{hook}\napp.include(tasks)")
     with pytest.raises(ConfigError, match="pay sends a job"):
-        declare("@app.batch(size=5, wait=1)\ndef pay(orders):", "ship.enqueue(orders); db.get()")
+        app.beside().start()
 
 
-def test_a_send_is_not_early_if_a_hook_opens_the_transaction(declare):
-    declare(PAY, "ship.enqueue(order); db.get()", before="app.on_start(lambda job: load(job))")
+@pytest.mark.parametrize(
+    "after",
+    [
+        "later = ship; pay.on_start(lambda job: load(job))",
+        "later = ship; app.on_start(gateway.charge)",
+        "later = ship; app.on_enqueue(load)",
+        "later = audit",
+        "audits = Blueprint(); later = audits.task(name='later')(price); other.include(audits)",
+        "",
+    ],
+)
+def test_a_send_is_not_early_if_a_later_hook_may_open_the_transaction_or_its_task_is_not_the_apps(declare, after):
+    Worker(declare(PAY, "later.enqueue(order); db.get()", after))
+
+
+def test_a_declaration_below_a_task_does_not_get_it_refused(declare):
+    Worker(declare(PAY, "total = tax(order); ship.enqueue(total); db.get()", after="def tax(order):\n    return order"))
 
 
 def sync(options="", parameters="account: int, page: int = 1", key="lambda account: f'{PREFIX}:{account}'", app="app"):
@@ -135,7 +158,7 @@ def sync(options="", parameters="account: int, page: int = 1", key="lambda accou
     ],
 )
 def test_a_task_that_enqueues_itself_under_its_own_key_is_refused(declare, header, body):
-    with pytest.raises(ConfigError, match=r"sync enqueues itself in line \d+ with the key that its running job holds"):
+    with pytest.raises(ConfigError, match=r"sync enqueues itself in line \d+ with its key unchanged"):
         declare(header, body)
 
 
@@ -159,6 +182,12 @@ def test_a_task_that_enqueues_itself_under_its_own_key_is_refused(declare, heade
 )
 def test_a_task_whose_enqueue_of_itself_can_add_a_job_is_accepted(declare, header, body):
     declare(header, body)
+
+
+@pytest.mark.parametrize("line", ["sync.using(key=f'account:{account}').enqueue(account)", "later(account)"])
+def test_the_remedies_for_a_direct_call_add_one_job_under_the_tasks_key(declare, line):
+    app = declare(sync(), line, after="def later(account):\n    sync.enqueue(account)\nsync(7); sync(7)")
+    assert [job.key for job in app.jobs()] == ["account:7"]
 
 
 def test_a_map_as_a_statement_raises_unless_its_results_are_used(app):
@@ -218,3 +247,63 @@ def test_within_is_refused_around_the_yield_of_a_sync_dependency_and_works_on_to
                 client.post("/top")
             client.post("/before")
         assert [job.task for job in app.jobs()] == ["audit"]
+
+
+def test_within_is_refused_if_a_class_or_an_exit_stack_keeps_it_open_at_the_yield():
+    app, session = Rota("memory://"), sqlite3.connect(":memory:", check_same_thread=False)
+
+    class ByHand:
+        def __enter__(self):
+            self.scope = app.within(session)
+            self.scope.__enter__()
+
+        def __exit__(self, *error): ...
+
+    class ByStack(ByHand):
+        def __enter__(self):
+            with ExitStack() as stack:
+                stack.enter_context(app.within(session))
+                self.stack = stack.pop_all()
+
+    class Closes(ByHand):
+        def __enter__(self):
+            with app.within(session):
+                pass
+            with ExitStack() as stack:
+                stack.enter_context(app.within(session))
+
+    def through(unit):
+        def dependency():
+            with unit():
+                yield
+
+        return dependency
+
+    def in_stack():
+        with ExitStack() as stack:
+            stack.enter_context(app.within(session))
+            yield
+
+    def after_stack():
+        with ExitStack() as stack:
+            stack.enter_context(app.within(session))
+        yield
+
+    def after_close():
+        with ExitStack() as stack:
+            stack.enter_context(app.within(session))
+            stack.close()
+            yield
+
+    def request(dependency):
+        web = FastAPI()
+        web.post("/", dependencies=[Depends(dependency)])(lambda: None)
+        TestClient(web).post("/")
+
+    for dependency in through(ByHand), through(ByStack), in_stack:
+        with pytest.raises(ConfigError, match="enter it in an async dependency on top"):
+            request(dependency)
+    for dependency in through(Closes), after_stack, after_close:
+        request(dependency)
+    session.close()
+    app.close()

@@ -18,10 +18,12 @@ from rota.rules.times import timestamp_of
 from rota.stores.base import Store
 from rota.stores.lazy import LazyStore
 from rota.tasks.app_protocol import App
+from rota.tasks.declaration.origin import current_asgi_request
 from rota.tasks.hooks.registry import Hooks
 from rota.tasks.job import Job
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.propagation import ContextPropagator
+from rota.tasks.resources.resource import Transaction
 from rota.tasks.resources.runtime import Runtime
 from rota.tasks.schedules.registry import ScheduleRegistry
 
@@ -35,6 +37,7 @@ if TYPE_CHECKING:
     from rota.execution import inline
     from rota.stores import tenant_view as tenant_views
     from rota.stores.shared import series
+    from rota.tasks.declaration import mistakes
     from rota.tasks.redaction import values as redaction
     from rota.tasks.schedules import stored as stored_schedules
 else:
@@ -47,6 +50,7 @@ else:
     inline = LazyModule("rota.execution.inline")
     tenant_views = LazyModule("rota.stores.tenant_view")
     series = LazyModule("rota.stores.shared.series")
+    mistakes = LazyModule("rota.tasks.declaration.mistakes")
     redaction = LazyModule("rota.tasks.redaction.values")
     stored_schedules = LazyModule("rota.tasks.schedules.stored")
 
@@ -77,6 +81,8 @@ class Core:
         self.program: Callable[[], str] = lambda: "rota"
         """Returns how the command line is started for this app. A host such as Django replaces it."""
         self.runtime = Runtime()
+        self.creating_request = current_asgi_request()
+        """The ASGI request that has called the app's factory, if any."""
         self.including_modules: list[str] = []
         """The modules whose import calls `include`. An isolated process that has no other way to the app imports them."""
         self.client = Client(app, self)
@@ -114,6 +120,13 @@ class Core:
 
     def declared_queues(self) -> set[str]:
         return {task.options.queue for task in self._app.tasks.values()}
+
+    def check_sends(self) -> None:
+        """Raise `ConfigError` if a task sends before its transaction. Call this once the app has all its tasks and hooks."""
+        tasks = list(self._app.tasks.values())  # imports the included packages, which may declare the transaction
+        if Transaction.any_declared:
+            for task in tasks:
+                mistakes.check_sends(task)
 
     async def finish_waiting_calls(self) -> None:
         await self.client.batcher.drain()
@@ -165,6 +178,7 @@ class Core:
         self, queues: Sequence[str] | None, now: datetime | str | None, schedules: bool | None = True
     ) -> inline.InlineConfig:
         """Return what `run_one` and `drain` need to run jobs in this process."""
+        self.check_sends()
         app = self._app
         runs = schedules is None or check_flag("schedules", schedules)
         stored = stored_schedules.StoredSchedules(self.hooks, app.max_payload, app.tasks, self._clock_scan)

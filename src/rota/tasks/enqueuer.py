@@ -30,6 +30,7 @@ Batch = tuple[str, Options]
 class TaskCore(Protocol):
     """The part of `rota.app.core.Core` that a task reads, or that an isolated process copies from its worker."""
 
+    creating_request: object | None
     including_modules: list[str]
     task_defaults: Any
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from functools import partial
+from functools import cache, partial
 from inspect import signature
 from operator import itemgetter
 from typing import Any
@@ -137,6 +137,44 @@ async def coroutine(tenant_id: int) -> int:
 def test_an_invalid_limit_is_refused_when_it_is_created(make: Any, words: str) -> None:
     with pytest.raises(ConfigError, match=words):
         make()
+
+
+class Joiner:
+    def __call__(self, *parts: object, **_: object) -> str:
+        return ":".join(str(parts[index]) for index in range(len(parts)))
+
+
+def sync_pages(account: str, *pages: int, full: bool = False) -> None: ...
+
+
+@pytest.mark.parametrize(
+    "key",
+    [
+        lambda account, *rest: (account, *rest),
+        lambda *args, **kwargs: args,
+        cache(lambda account, *pages: pages),
+        partial(lambda prefix, account, *pages: pages, "sync"),
+        Joiner(),
+        Joiner().__call__,
+    ],
+)
+def test_a_key_function_that_reads_its_star_args_is_refused(key: Any) -> None:
+    with pytest.raises(ConfigError, match=r"reads \*\w+, which stays empty.* of (account, )?pages$"):
+        limits_of("t", Limit(2, key=key), signature=signature(sync_pages))
+
+
+@pytest.mark.parametrize(
+    "key",
+    [
+        lambda account, *pages: account,
+        lambda account, *_: (_ := account.lower(), _),
+        lambda account, pages, *more: (account, pages, *more),
+        lambda *args, **kwargs: (args, sorted(kwargs.items())),
+        partial(lambda *prefix, account: (*prefix, account), "sync"),
+    ],
+)
+def test_a_key_function_that_misses_nothing_in_its_star_args_is_accepted(key: Any) -> None:
+    assert limits_of("t", Limit(2, key=key), signature=signature(sync_pages))
 
 
 def test_a_key_function_that_names_an_unknown_argument_is_refused() -> None:

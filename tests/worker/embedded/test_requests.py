@@ -1,13 +1,15 @@
 """The mistakes of a FastAPI request that would lose a schedule or a transaction."""
 
 import sqlite3
-from contextlib import closing, nullcontext
+from contextlib import asynccontextmanager, closing, nullcontext
+from functools import cache
 
 import pytest
 from fastapi import Depends, FastAPI
+from starlette.concurrency import run_in_threadpool
 from starlette.testclient import TestClient
 
-from rota import ConfigError, Rota
+from rota import ConfigError, Cron, Rota
 
 pytestmark = pytest.mark.slow
 
@@ -21,6 +23,33 @@ def test_a_route_cannot_declare_a_schedule_but_other_code_can():
         with pytest.raises(ConfigError, match="declared in a request"):
             client.post("/")
         digest.schedule("@daily")
+
+
+@pytest.mark.parametrize("path", ["/sync", "/async"])
+def test_without_the_lifespan_only_start_up_and_the_request_that_creates_the_app_can_declare_a_schedule(path):
+    @cache
+    def create_task():
+        return Rota("memory://").task(name="digest")(lambda: None)
+
+    def route(name: str):
+        create_task().schedule(Cron("0 8 * * *", name=name))
+
+    async def aroute(name: str):
+        route(name)
+
+    @asynccontextmanager
+    async def lifespan(web):
+        await run_in_threadpool(report.schedule, "@daily")
+        yield
+
+    report = Rota("memory://").task(name="report")(lambda: None)
+    web = FastAPI(lifespan=lifespan)
+    web.post("/sync")(route)
+    web.post("/async")(aroute)
+    with TestClient(web) as client:
+        client.post(f"{path}?name=factory")
+        with pytest.raises(ConfigError, match="declared in a request"):
+            client.post(f"{path}?name=user")
 
 
 def test_the_middleware_chain_can_still_be_followed_inside_the_lifespan():

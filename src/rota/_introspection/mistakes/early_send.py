@@ -34,15 +34,19 @@ class EarlySend(NamedTuple):
     """The call that opens the transaction, as it is written."""
 
 
-def early_send(function: Function, is_transaction: Predicate, is_sender: Predicate) -> EarlySend | None:
-    """Return a send from which the function goes on to its first `get()`.
+def early_send(
+    function: Function, is_transaction: Predicate, is_sender: Predicate, hooks: Sequence[object], *, is_complete: bool
+) -> EarlySend | None:
+    """Return a send from which the function goes on to its first `get()`, unless one of the hooks may open the transaction.
 
-    `is_sender` recognizes the app and its tasks. Another app's jobs may be unable to join the transaction.
+    `is_sender` recognizes the app and its tasks. Another app's jobs may be unable to join the transaction. Until the app
+    `is_complete`, an undefined name counts as one of its tasks.
     """
     if function.definition is None:
         return None
-    search = _Search(function, is_transaction, is_sender)
-    search.follow(function.definition.body, _Path())
+    search = _Search(function, is_transaction, is_sender, is_complete)
+    if not any(search.is_unknown(hook, set()) for hook in hooks):
+        search.follow(function.definition.body, _Path())
     return search.found
 
 
@@ -60,11 +64,12 @@ class _Path(NamedTuple):
 
 
 class _Search:
-    def __init__(self, function: Function, is_transaction: Predicate, is_sender: Predicate) -> None:
+    def __init__(self, function: Function, is_transaction: Predicate, is_sender: Predicate, is_complete: bool) -> None:
         self.found: EarlySend | None = None
         self._function = function
         self._is_transaction = is_transaction
         self._is_sender = is_sender
+        self._is_complete = is_complete
         self._senders: set[str] = set()
         """The variables that have a job or a task of the app, as after `job = app.get(id)`."""
 
@@ -186,7 +191,7 @@ class _Search:
         name = method_name(call)
         if not isinstance(call, ast.Call) or name not in SENDS or name.startswith("a") != isinstance(value, ast.Await):
             return None
-        is_declared_later = name in _ENQUEUES and self._function.root(call) is UNDEFINED
+        is_declared_later = not self._is_complete and name in _ENQUEUES and self._function.root(call) is UNDEFINED
         return call if self._is_for_app(call) or (is_declared_later and not _has_connection(call)) else None
 
     def _is_for_app(self, node: ast.expr) -> bool:
@@ -211,10 +216,10 @@ class _Search:
             case ast.Attribute(ast.Name() | ast.Attribute() as owner) if self._is_sender(function.root(owner)):
                 return False
             case ast.Name() | ast.Attribute(ast.Name()):
-                return self._is_unknown(function.root(node), seen)
+                return self.is_unknown(function.root(node), seen)
         return any(self._may_open(each, function, seen) for each in ast.iter_child_nodes(node))
 
-    def _is_unknown(self, value: object, seen: set[object]) -> bool:
+    def is_unknown(self, value: object, seen: set[object]) -> bool:
         """Return whether a value may have code that opens the transaction."""
         if value is LOCAL or _is_plain(value):
             return False
@@ -227,7 +232,7 @@ class _Search:
         if helper.definition is None:
             return True
         defaults = (*(value.__defaults__ or ()), *(value.__kwdefaults__ or {}).values())
-        if any(each is not None and self._is_unknown(each, seen) for each in defaults):
+        if any(each is not None and self.is_unknown(each, seen) for each in defaults):
             return True
         return any(self._may_open(each, helper, seen) for each in helper.definition.body)
 

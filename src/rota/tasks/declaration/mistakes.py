@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 from contextlib import suppress
+from functools import partial
 from inspect import Parameter
 from types import FunctionType
 from typing import Any
-from weakref import WeakSet
+from weakref import WeakKeyDictionary
 
 from rota._introspection.mistakes.early_send import SENDS, early_send
 from rota._introspection.mistakes.functions import UNDEFINED, Function
 from rota._introspection.mistakes.own_key import depends_only_on_arguments, enqueues_own_key
 from rota._utils.signatures import read_signature
-from rota.errors import ConfigError
+from rota.errors import ConfigError, RotaError
+from rota.tasks.hooks.registry import When
 from rota.tasks.resources.resource import Transaction
 from rota.tasks.task import Task
 
-_MAX_HOOK_DEPTH = 4
-_accepted: WeakSet[FunctionType] = WeakSet()
-"""The functions whose sends have passed. A blueprint or Django declares a task again, at a time that varies."""
+_is_suspect: WeakKeyDictionary[FunctionType, bool] = WeakKeyDictionary()
+"""Whether a function seemed to send early when it was first declared. A blueprint or Django declares it again, at any time."""
 
 
 class SourceMistake(ConfigError):
@@ -26,7 +27,40 @@ class SourceMistake(ConfigError):
 
 
 def check_source(task: Task[..., Any, Any]) -> None:
-    """Raise `SourceMistake` for a send before the task's transaction, and for an enqueue of itself that can never add a job.
+    """Raise `SourceMistake` for an enqueue of the task under its job's own key, and note an early send for `check_sends`."""
+    declared = _declared(task)
+    if declared is None:
+        return
+    function = Function(declared)
+    with suppress(RecursionError):  # the code is nested too deeply to tell
+        if declared not in _is_suspect:
+            _is_suspect[declared] = _seems_early(task, function)
+        _check_own_key(task, function)
+
+
+def check_sends(task: Task[..., Any, Any]) -> None:
+    """Raise `SourceMistake` for a send before the task's transaction. The app must be complete.
+
+    What was declared after the task can only clear it: a hook may open the transaction, and a job may be another app's.
+    """
+    declared = _declared(task)
+    if declared is None or not _is_suspect.get(declared):
+        return
+    hooks = [*task.hooks.before_hooks(task.name), *task.hooks.of(When.ENQUEUE, task.name)]
+    users_hooks = [hook.function for hook in hooks if not hook.location[0].startswith("rota.")]
+    with suppress(RecursionError):
+        found = early_send(Function(declared), _is_transaction, partial(_sends_to_app, task), users_hooks, is_complete=True)
+        if found is not None:
+            raise SourceMistake(
+                f"task {task.name} sends a job, signal or message in line {found.line}, before {found.opening} opens its "
+                f"transaction, so a rollback would not undo the send: call {found.opening} first. If the send is meant to "
+                'survive a rollback, make it in a step: current_job().step("send", lambda: task.enqueue(…).id)'
+            )
+    _is_suspect[declared] = False
+
+
+def _declared(task: Task[..., Any, Any]) -> FunctionType | None:
+    """Return the task's function if it may send.
 
     A decorated function is not examined, because its decorator may open the transaction or change the arguments.
     """
@@ -34,30 +68,30 @@ def check_source(task: Task[..., Any, Any]) -> None:
     if type(declared) is FunctionType:
         declared = vars(declared).get("_rota_declared", declared)  # Django's backend wraps the user's function
     if type(declared) is not FunctionType or SENDS.isdisjoint(declared.__code__.co_names):
-        return
-    function = Function(declared)
-    with suppress(RecursionError):  # the code is nested too deeply to tell
-        if declared not in _accepted:
-            _check_sends(task, function)
-            _accepted.add(declared)
-        _check_own_key(task, function)
+        return None
+    return declared
 
 
-def _check_sends(task: Task[..., Any, Any], function: Function) -> None:
-    def is_sender(value: Any) -> bool:
+def _seems_early(task: Task[..., Any, Any], function: Function) -> bool:
+    def may_send_to_app(value: Any) -> bool:
         if issubclass(type(value), Task):
             return value._client is task._client or value._remake is not None or task._remake is not None
         return value is task._client.app or _is_djangos_task(value)
 
     if not any(map(_is_transaction, function.named_values())):
-        return
-    found = early_send(function, _is_transaction, is_sender)
-    if found is not None and not any(_reaches_transaction(hook.function) for hook in task.hooks.before_hooks(task.name)):
-        raise SourceMistake(
-            f"task {task.name} sends a job, signal or message in line {found.line}, before {found.opening} opens its "
-            f"transaction, so a rollback would not undo the send: call {found.opening} first. If the send is meant to survive "
-            'a rollback, make it in a step: current_job().step("send", lambda: task.enqueue(…).id)'
-        )
+        return False
+    return early_send(function, _is_transaction, may_send_to_app, (), is_complete=False) is not None
+
+
+def _sends_to_app(task: Task[..., Any, Any], value: Any) -> bool:
+    """Return whether a value is this task's app, or a task whose jobs go to that app."""
+    app = task._client.app
+    if _is_djangos_task(value):
+        with suppress(RotaError):  # its backend is not Rota's
+            value = value._as_rota_task()._task
+    if not issubclass(type(value), Task):
+        return value is app
+    return value._client is task._client or (value._remake is not None and value.name in app.tasks)
 
 
 def _check_own_key(task: Task[..., Any, Any], function: Function) -> None:
@@ -73,16 +107,11 @@ def _check_own_key(task: Task[..., Any, Any], function: Function) -> None:
     read = () if task.unique_key is None else task.unique_key.arguments
     if (line := enqueues_own_key(function, positional, parameters if read is None else read)) is not None:
         raise SourceMistake(
-            f"task {task.name} enqueues itself in line {line} with the key that its running job holds, so that line can never "
-            'add a job: call current_job().continue_as_new(…), raise Snooze(delay), or declare key_until="started"'
+            f"task {task.name} enqueues itself in line {line} with its key unchanged, which adds no job while the running job "
+            'holds that key: call current_job().continue_as_new(…), raise Snooze(delay), or declare key_until="started". '
+            "If the line is for a direct call, or for a job under another key, name its key with using(key=…), or move the "
+            "enqueue into a helper function"
         )
-
-
-def _reaches_transaction(value: object, depth: int = _MAX_HOOK_DEPTH) -> bool:
-    """Return whether a hook names a transaction, itself or through the functions that it names."""
-    if type(value) is not FunctionType or depth == 0:
-        return _is_transaction(value)
-    return any(_reaches_transaction(each, depth - 1) for each in Function(value).named_values())
 
 
 def _is_transaction(value: object) -> bool:

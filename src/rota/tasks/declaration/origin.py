@@ -7,13 +7,19 @@ import sys
 from collections.abc import Callable
 from contextvars import ContextVar
 from types import CodeType, FrameType
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
 
+from rota._utils.lazy_modules import LazyModule
 from rota._utils.modules import imported_module
 from rota.errors import ConfigError
 from rota.tasks.current_job import running_job
+
+if TYPE_CHECKING:
+    from rota._introspection import asgi_requests
+else:
+    asgi_requests = LazyModule("rota._introspection.asgi_requests")
 
 declaration_watchers: list[Callable[[Any, Any, bool], None]] = []
 """Called after any app of this process has registered a task or a resource: with both, and whether it replaces a task."""
@@ -64,12 +70,22 @@ def is_run_time(caller: FrameType, store_is_open: bool) -> bool:
     return caller.f_code.co_name != "<module>" and (store_is_open or current_origin().code is None)
 
 
-def check_may_schedule(task: str) -> None:
-    """Raise `ConfigError` in a job, or in a web request. A module that one of them imports may declare."""
+def current_asgi_request() -> object | None:
+    """Return what identifies the ASGI request whose code is running. A module that it imports is not its code."""
+    if not ("asyncio" in sys.modules or "anyio" in sys.modules) or current_origin().is_import:
+        return None
+    return asgi_requests.asgi_request()
+
+
+def check_may_schedule(task: str, creating_request: object | None = None) -> None:
+    """Raise `ConfigError` in a job, or in a web request. A module that one of them imports may declare.
+
+    So may the ASGI request that has created the app, because workers call the same factory.
+    """
     flask = imported_module("flask", "has_request_context")
     if running_job() is not None:
         where = "a job"
-    elif in_request.get() or (flask is not None and flask.has_request_context()):
+    elif in_request.get() or (flask is not None and flask.has_request_context()) or _in_other_request(creating_request):
         where = "a request"
     else:
         return
@@ -78,3 +94,8 @@ def check_may_schedule(task: str) -> None:
             f"a schedule of {task} is declared in {where}, so only this process would know it, until it exits: use "
             "save_schedule, or call schedule at the top level of a module that workers import"
         )
+
+
+def _in_other_request(creating_request: object | None) -> bool:
+    request = current_asgi_request()
+    return request is not None and request is not creating_request
