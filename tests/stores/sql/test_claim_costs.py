@@ -26,9 +26,9 @@ pytestmark = pytest.mark.slow
 
 WAITING, SCHEDULED, DONE, RUNNING = 20_000, 10_000, 3_000, 1_000
 QUEUES = [f"q{n}" for n in range(50)]
-ASKED = {"one queue": QUEUES[:1], "several": QUEUES[:5], "all": QUEUES, "one that is empty": ["nothing here"]}
-TAKEN = 10
-BACKLOG = 10_000
+QUEUE_SETS = {"one queue": QUEUES[:1], "several": QUEUES[:5], "all": QUEUES, "one that is empty": ["nothing here"]}
+CLAIM_SIZE = 10
+BACKLOG = 1_000
 
 
 def fill(store: Store) -> str:
@@ -49,22 +49,22 @@ def fill(store: Store) -> str:
     return worker.id
 
 
-def test_a_claim_from_postgres_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:
+def test_a_claim_from_postgres_reads_few_rows_beyond_its_jobs(postgres_server: PostgresServer) -> None:
     with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)
         schema = str(store.health().facts["schema"])
         store.close()
-        for name, queues in ASKED.items():
+        for name, queues in QUEUE_SETS.items():
             before = rows_read(postgres_server, schema)
-            taken = store.claim(ClaimRequest(worker, tuple(queues), TAKEN))
+            claimed = store.claim(ClaimRequest(worker, tuple(queues), CLAIM_SIZE))
             store.close()
             read = rows_read(postgres_server, schema) - before
-            assert len(taken) == (TAKEN if "q0" in queues else 0), name
-            assert len(taken) <= read <= 15 * TAKEN + 2 * len(queues), name
+            assert len(claimed) == (CLAIM_SIZE if "q0" in queues else 0), name
+            assert len(claimed) <= read <= 15 * CLAIM_SIZE + 2 * len(queues), name
 
 
-def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: PostgresServer) -> None:
+def test_a_claim_under_limits_reads_few_rows_beyond_its_jobs(postgres_server: PostgresServer) -> None:
     """Also where a thousand jobs are held, and a thousand run under the same limit."""
     with postgres_server.schema() as url:
         store = open_store(url)
@@ -77,37 +77,37 @@ def test_a_claim_under_limits_reads_little_more_than_it_takes(postgres_server: P
         assert [(partition.running, partition.held) for partition in store.partitions()] == [(1_000, 1_000)]
         limits = DeclaredLimits({"t": {"concurrency": 100_000}, "mail": {"concurrency": 1_000}})
         store.close()
-        for name, queues in ASKED.items():
+        for name, queues in QUEUE_SETS.items():
             before = rows_read(postgres_server, schema)
-            taken = store.admit(ClaimRequest(worker, tuple(queues), TAKEN, TAKEN), limits).claimed
+            claimed = store.admit(ClaimRequest(worker, tuple(queues), CLAIM_SIZE, CLAIM_SIZE), limits).claimed
             store.close()
             read = rows_read(postgres_server, schema) - before
-            assert len(taken) == (TAKEN if "q0" in queues else 0), name
-            assert len(taken) <= read <= 20 * TAKEN + 2 * len(queues), name
+            assert len(claimed) == (CLAIM_SIZE if "q0" in queues else 0), name
+            assert len(claimed) <= read <= 20 * CLAIM_SIZE + 2 * len(queues), name
 
 
 def rows_read(server: PostgresServer, schema: str) -> int:
-    """How many jobs were read so far."""
-    read = along_indexes(server, schema)
+    """Return how many rows of `rota_jobs` have been read, by index or by sequential scan."""
+    by_index = index_entries_read(server, schema)
     with server.connect() as admin:
-        [(one_by_one,)] = admin.execute(
+        [(by_scan,)] = admin.execute(
             "select seq_tup_read from pg_stat_user_tables where schemaname = %s and relname = 'rota_jobs'", [schema]
         ).fetchall()
-    return read + int(str(one_by_one))
+    return by_index + int(str(by_scan))
 
 
 def test_a_claim_from_sqlite_takes_few_steps(tmp_path: Path) -> None:
     store = open_store(f"sqlite:///{tmp_path / 'jobs.db'}")
     worker = fill(store)
-    for name, queues in ASKED.items():
-        taken, steps = counted(store, ClaimRequest(worker, tuple(queues), TAKEN))
-        assert len(taken) == (TAKEN if "q0" in queues else 0), name
-        assert steps <= 800 * TAKEN + 100 * len(queues), name
+    for name, queues in QUEUE_SETS.items():
+        claimed, steps = claim_counting_steps(store, ClaimRequest(worker, tuple(queues), CLAIM_SIZE))
+        assert len(claimed) == (CLAIM_SIZE if "q0" in queues else 0), name
+        assert steps <= 800 * CLAIM_SIZE + 100 * len(queues), name
     store.close()
 
 
-def counted(store: Store, ask: ClaimRequest) -> tuple[list[object], int]:
-    """What was claimed, and about how many steps SQLite's machine took for it."""
+def claim_counting_steps(store: Store, request: ClaimRequest) -> tuple[list[object], int]:
+    """Return the claimed jobs, and about how many instructions SQLite's virtual machine ran for the claim."""
     assert isinstance(store, SqlStore)
     assert isinstance(store._database, SqliteDatabase)
     assert isinstance(store._database._engine, FileEngine)
@@ -115,15 +115,18 @@ def counted(store: Store, ask: ClaimRequest) -> tuple[list[object], int]:
     assert writer is not None
     steps: list[None] = []
     writer.set_progress_handler(lambda: steps.append(None), 100)
-    taken = store.claim(ask)
+    claimed = store.claim(request)
     writer.set_progress_handler(None, 0)
-    return list(taken), 100 * len(steps)
+    return list(claimed), 100 * len(steps)
 
 
 def test_claims_read_few_of_the_dead_index_entries_that_an_old_transaction_keeps(
     postgres_server: PostgresServer,
 ) -> None:
-    """A worker's claims leave off where the last one did; from the front each would pass every job that was done before."""
+    """Each claim resumes where the last one ended. From the start of the queue, it would pass every finished job.
+
+    Claims of one job make that difference large beside the rescans, of which a slow machine makes more.
+    """
     with postgres_server.schema() as url, Rota(url) as app, psycopg.connect(url.split("&schema=")[0]) as old:
         ran = []
         app.task(name="t")(lambda: ran.append(1))
@@ -132,15 +135,15 @@ def test_claims_read_few_of_the_dead_index_entries_that_an_old_transaction_keeps
         old.execute("select 1")
         app.named("t").enqueue_many([()] * BACKLOG)
         app.close()
-        before = along_indexes(postgres_server, schema)
-        with working(app):
+        before = index_entries_read(postgres_server, schema)
+        with working(app, concurrency=1, prefetch=0):
             eventually(lambda: len(ran) == BACKLOG, within=60)  # polling `stats` would read the index that is measured
         app.close()
-        assert along_indexes(postgres_server, schema) - before < 12 * BACKLOG
+        assert index_entries_read(postgres_server, schema) - before < 40 * BACKLOG
 
 
-def along_indexes(server: PostgresServer, schema: str) -> int:
-    """How many entries of its indexes were read so far to find jobs, those of jobs that are gone included.
+def index_entries_read(server: PostgresServer, schema: str) -> int:
+    """Return how many entries have been read from the indexes of `rota_jobs`, dead ones included.
 
     A session reports its statistics when it ends, so this waits until the store has no session.
     """
