@@ -1,16 +1,19 @@
-"""Postgres warnings about grants, encodings and durability, each under its own name."""
+"""Postgres's grants to a web API, and the warnings about grants, encodings and durability."""
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 from contextlib import closing
+from typing import cast
 
 import psycopg
 import pytest
 
-from rota import Rota
+from rota import Rota, StoreError
 from rota.model import StoreWarning
 from rota.stores import open_store
+from rota.stores.sql import queries
 from support.capabilities import small_disk
 from support.postgres_servers import PostgresServer
 
@@ -24,6 +27,7 @@ def postgres() -> Iterator[PostgresServer]:
         server.start()
         with server.connect() as admin:
             admin.execute("create role anon; create role authenticated; create role readers; grant readers to anon")
+            admin.execute("create role service_role")
         yield server
 
 
@@ -45,13 +49,69 @@ def warnings(url: str, **options: object) -> dict[StoreWarning, str]:
     return {health.names[text]: text for text in health.warnings}
 
 
-@pytest.mark.slow
-def test_supabases_default_grants_are_reported_and_another_schema_avoids_them(url: str, admin: Admin) -> None:
-    admin.execute("alter default privileges in schema public grant all on tables to anon, authenticated")
-    text = warnings(url)[StoreWarning.PUBLIC_ACCESS]
-    assert "rights to anon and authenticated" in text
-    assert "?schema=rota" in text
-    assert StoreWarning.PUBLIC_ACCESS not in warnings(url, schema="rota")
+def grant_like_supabase(admin: Admin) -> None:
+    for kind in ("tables", "functions", "sequences"):
+        admin.execute(f"alter default privileges grant all on {kind} to anon, authenticated, service_role".encode())
+
+
+def rights(admin: Admin) -> dict[str, set[str]]:
+    """Return the names of the users' tables and functions on which each role has been granted a right."""
+    query = """
+        select grantee::regrole::text, array_agg(name::text)
+        from (select oid, relname, relacl from pg_class union all select oid, proname, proacl from pg_proc)
+             as objects (oid, name, acl), aclexplode(acl)
+        where oid >= 16384 group by grantee"""
+    return defaultdict(set, {str(role): set(cast("list[str]", names)) for role, names in admin.execute(query)})
+
+
+def run_printed_migrations(admin: Admin, url: str, before: str = "9999") -> None:
+    with Rota(url) as app:
+        admin.execute("\n".join(text for name, text in app.schema() if name < before).encode())
+
+
+@pytest.mark.parametrize("way", ["new", "printed", "upgraded", "restored"])
+def test_the_web_api_loses_its_rights_on_rotas_tables_and_other_roles_keep_theirs(url: str, admin: Admin, way: str) -> None:
+    grant_like_supabase(admin)
+    admin.execute("create table rota_shifts (id int)")
+    if way != "new":
+        run_printed_migrations(admin, url, before="0044" if way == "upgraded" else "9999")
+    if way == "restored":
+        admin.execute("drop table rota_logs")
+    with closing(open_store(url, schema="$web_api$ it's" if way == "new" else "public")) as store:
+        if way != "printed":
+            store.migrate()
+        if way == "new":
+            store.key_values()
+    found = rights(admin)
+    assert found["anon"] == found["authenticated"] == {"rota_shifts"}
+    assert {"rota_jobs", "rota_logs", "rota_enqueue"} <= found["service_role"]
+
+
+def test_a_later_migration_closes_its_own_table_and_keeps_a_deliberate_grant(
+    url: str, admin: Admin, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    grant_like_supabase(admin)
+    run_printed_migrations(admin, url)
+    admin.execute("grant insert on rota_jobs to authenticated")
+    later = (99, "0099_later", "-- Older processes go on.\ncreate table rota_later (id integer);\n")
+    scripts = (*queries.migrations("postgres"), later)
+    monkeypatch.setattr(queries, "migrations", lambda dialect: scripts)
+    with Rota(url) as app:
+        assert app.migrate() == ["0099_later"]
+    found = rights(admin)
+    assert found["authenticated"] == {"rota_jobs"}
+    assert "rota_later" in found["service_role"]
+
+
+def test_a_role_that_cannot_revoke_the_web_apis_rights_does_not_record_the_migration(url: str, admin: Admin) -> None:
+    grant_like_supabase(admin)
+    run_printed_migrations(admin, url, before="0044")
+    with (
+        Rota(f"{url}{'&' if '?' in url else '?'}options=-crole%3Dservice_role") as app,
+        pytest.raises(StoreError, match="owns"),
+    ):
+        app.migrate()
+    assert admin.execute("select max(version) from rota_migrations").fetchall() == [(43,)]
 
 
 @pytest.mark.parametrize(

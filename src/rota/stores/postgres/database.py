@@ -16,7 +16,7 @@ from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferL
 from rota.model.batches import group_in
 from rota.stores.base.dialect import Dialect, Params, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
-from rota.stores.postgres import health
+from rota.stores.postgres import health, web_api
 from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
 from rota.stores.postgres.dialect import PostgresDialect, describe, same_database
@@ -49,6 +49,7 @@ from rota.stores.sql.insert import (
 )
 from rota.stores.sql.key_values import SqlKeyValues, schema
 from rota.stores.sql.migrate import is_compatible, mismatch_error, pending, script
+from rota.stores.sql.queries import migrations
 
 T = TypeVar("T")
 
@@ -165,8 +166,11 @@ class PostgresDatabase:
 
     def schema(self) -> list[tuple[str, str]]:
         create_schema = ("0000_schema", f"create schema if not exists {self._queries.quoted};")
-        scripts = [(name, self._queries.qualify(_portable(text))) for name, text in script(self.kind)]
-        return [create_schema, *scripts]
+        scripts = {name: self._queries.qualify(_portable(text)) for name, text in script(self.kind)}
+        for version, name, _ in migrations(self.kind):
+            if version >= web_api.CLOSED_SINCE:
+                scripts[name] += f"\n\n{web_api.revoke_sql(self._queries, web_api.tables_to_close(version - 1, version))}"
+        return [create_schema, *scripts.items()]
 
     def close_unused(self, seconds: float) -> None:
         self._pool.close_unused(seconds)
@@ -185,7 +189,10 @@ class PostgresDatabase:
 
         [(is_missing,)] = run("select to_regclass(?) is null", table)
         if is_missing:
-            run("; ".join([f"select pg_advisory_xact_lock({_KEY_VALUES_LOCK})", *schema("bytea")]))
+            create = "; ".join([f"select pg_advisory_xact_lock({_KEY_VALUES_LOCK})", *schema("bytea")])
+            revoke = web_api.revoke_sql(self._queries, ["rota_celery"])
+            with self._pool.session(self._queries, "generic") as session:
+                session.driver().execute(f"{create.replace('rota_celery', table)}; {revoke}".encode(), prepare=False)
         return SqlKeyValues(run)
 
     def read(self, query: str, params: Params) -> list[Row]:

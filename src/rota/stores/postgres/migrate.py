@@ -12,6 +12,7 @@ import psycopg
 from rota._utils.clock import monotonic
 from rota.errors import StoreError, StoreUnavailable
 from rota.stores.base.dialect import Params, Row
+from rota.stores.postgres import web_api
 from rota.stores.postgres.optional import run_optional
 from rota.stores.postgres.queries import QueryCatalog
 from rota.stores.postgres.session import Session
@@ -79,11 +80,16 @@ class Migrator:
             self._execute(f"create schema {session.queries.quoted}")
         if not has_tables:
             self._run_script(migrate.TABLE)
-        if not self._version():
+        version = self._version()
+        if not version:
             for name in migrate.functions("postgres"):  # left over if the tables were dropped
                 self._run_script(f"drop function if exists {name} cascade;")
         restored = migrate.restore_tables(session.run, self._run_script, "postgres") if self._explicit else []
-        return restored + self._run_pending_scripts(migrate.locked_tables("postgres", self._version()))
+        ran = restored + self._run_pending_scripts(migrate.locked_tables("postgres", version))
+        if ran:
+            tables = web_api.tables_to_close(version, self._version()) | {step.removeprefix("restore_") for step in restored}
+            self._execute(web_api.revoke_sql(session.queries, tables))
+        return ran
 
     def _version(self) -> int:
         """Return the number of the last migration that has run, or 0."""
