@@ -36,7 +36,7 @@ def test_retention_has_a_minimum_of_three_seconds_for_successes_and_a_minute_for
 
 def test_a_worker_prunes_by_the_longest_period_of_a_tasks_apps():
     stored = {"shorter": keeping(1), "longer": keeping(7), "shared": keeping(5), "own": keeping(7)}
-    ages, by_task = retention.for_worker(keeping(5), {"own": {FAILED: 2}}, stored, [worker(keeping(9), "shared")])
+    ages, by_task = retention.in_force(keeping(5), {"own": {FAILED: 2}}, stored, [worker(keeping(9), "shared")])
     assert ages == {FAILED: 9}
     assert by_task == {"shorter": {FAILED: 5}, "longer": {FAILED: 7}, "own": {FAILED: 2}}
 
@@ -44,8 +44,8 @@ def test_a_worker_prunes_by_the_longest_period_of_a_tasks_apps():
 def test_jobs_whose_period_is_unknown_stay():
     app = keeping(5)
     only_mine = ({FAILED: NEVER}, {"mine": {FAILED: 5}})
-    assert retention.for_worker(app, {}, {"mine": app, "shared": app}, [worker(None, "shared")]) == only_mine
-    assert retention.for_worker(app, {}, {"mine": app}, [], spare_unknown=True) == only_mine
+    assert retention.in_force(app, {}, {"mine": app, "shared": app}, [worker(None, "shared")]) == only_mine
+    assert retention.in_force(app, {}, {"mine": app}, [], spare_unknown=True) == only_mine
     assert retention.with_own_states({}, [{FAILED: NEVER}]) == {}
 
 

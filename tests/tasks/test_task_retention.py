@@ -79,7 +79,7 @@ def test_pruning_passes_the_kept_jobs_once_and_stops_at_its_limit(store_url, clo
             clock.move(seconds=1)
         last = app.now() - 10**6
         clock.move(days=2)
-        ages, own = retention.periods(app.store, app._core.settings.ages, given=None, tasks={}, now=app.now())
+        ages, own = retention.periods(app.store, app._core.settings.retention, given=None, tasks={}, now=app.now())
         assert retention.prunable(app.store, ages, app.now(), own)[State.SUCCEEDED] == 14
         assert [retention.prune(app.store, ages, 3, app.now(), own)[State.SUCCEEDED] for _ in range(6)] == [3, 3, 3, 3, 2, 0]
         assert left(app) == [("pay", "succeeded")] * 14

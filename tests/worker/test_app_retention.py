@@ -1,4 +1,4 @@
-"""A worker never deletes what another app keeps."""
+"""A worker or a purge never deletes what another app keeps."""
 
 import sqlite3
 from contextlib import ExitStack, closing
@@ -54,6 +54,25 @@ def left_by_burst(app):
 
 def shortenings(caplog):
     return [message.partition(":")[0] for message in caplog.messages if "shortened" in message]
+
+
+@pytest.mark.parametrize(("kept", "deleted"), [("90d", 1), (None, 1), ("9d", 2)])
+def test_a_purge_without_an_age_keeps_what_the_jobs_own_app_keeps(app_with, old_jobs, kept, deleted):
+    old_jobs("invoice", "mine")
+    app_with("invoice", keep_cancelled=kept).declare()
+    app_with("mine", keep_cancelled="90d").declare()
+    assert app_with().purgeable()["cancelled"] == deleted - 1
+    assert app_with("mine").purge()["cancelled"] == deleted
+
+
+@pytest.mark.all_stores
+def test_a_purge_without_an_age_keeps_what_a_live_worker_keeps(app_with, old_jobs, monkeypatch):
+    monkeypatch.setattr("rota.worker.retention._STORE_DELAY", 3600)  # its periods are not stored yet
+    old_jobs("invoice")
+    with working(app_with("invoice", keep_cancelled=None)):
+        script = app_with()
+        eventually(script.store.workers)
+        assert script.purge()["cancelled"] == app_with("invoice").purge()["cancelled"] == 0
 
 
 @pytest.mark.all_stores

@@ -683,12 +683,12 @@ class Operations:
     def purge(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Delete finished jobs whose retention period has ended, and return how many were deleted in each state.
 
-        The app's `keep_…` settings apply by default. Pass other periods by state, as in `purge(failed=86400)`. A task's
-        own retention wins over both. If keys of a Redis store were deleted externally, the store is repaired first, in small
-        steps. That takes a few seconds per 100,000 jobs.
+        The app's `keep_…` settings apply by default, and another app's job stays while that app keeps it. Periods by state,
+        as in `purge(failed=86400)`, apply to the jobs of every app. A task's own retention wins over both. If keys of a Redis
+        store were deleted externally, the store is repaired first, in small steps. That takes a few seconds per 100,000 jobs.
         """
         periods, own = admin.retention.periods(
-            self._core.admin_store, self._core.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._core.admin_store, self._core.settings.retention, ages(keep) if keep else None, self.tasks, self.now()
         )
         return admin.jobs.purge(self._core.admin_store, periods, self.now(), own=own)
 
@@ -697,7 +697,7 @@ class Operations:
     def purgeable(self, /, **keep: float | timedelta | str | None) -> dict[State, int]:
         """Return how many finished jobs `purge` would delete now, by state."""
         periods, own = admin.retention.periods(
-            self._core.admin_store, self._core.settings.ages, ages(keep) if keep else None, self.tasks, self.now()
+            self._core.admin_store, self._core.settings.retention, ages(keep) if keep else None, self.tasks, self.now()
         )
         return admin.retention.prunable(self._core.admin_store, periods, self.now(), own)
 

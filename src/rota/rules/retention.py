@@ -86,7 +86,7 @@ def of_apps(
     return found
 
 
-def for_worker(
+def in_force(
     app: Retention,
     own: Mapping[str, Retention],
     apps: Mapping[str, Retention],
@@ -94,7 +94,7 @@ def for_worker(
     *,
     spare_unknown: bool = False,
 ) -> tuple[dict[State, Micros], dict[str, Retention]]:
-    """Return the ages by which a worker of `app` prunes, and the retentions of the tasks that differ from them.
+    """Return the ages by which a worker or a purge of `app` prunes, and the retentions of the tasks that differ from them.
 
     A task's `own` retention wins. Otherwise its jobs stay while this app, the task's stored one in `apps`, or that of a live
     worker of the task keeps them. A task with nothing stored may belong to any live worker's app.
@@ -113,7 +113,7 @@ def for_worker(
         if kept != usual:
             differences = {state: age for state, age in kept.items() if age != usual[state]}
             differing[task] = {**differences, **own.get(task, {})}
-    ages = retention({state: age for state, age in usual.items() if age != NEVER})
+    ages = {state: age for state, age in usual.items() if age != NEVER}
     return with_own_states(ages, differing.values()), differing
 
 

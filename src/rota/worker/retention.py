@@ -107,7 +107,9 @@ class Pruner:
         """Delete one batch, and return the seconds to wait before the next."""
         began = monotonic()
         ages, own = settle_retentions(self._store, self._tasks.values(), self._ages, self._now())
-        deleted = prune(self._store, ages, self._batch, self._now(), own, lambda: monotonic() >= self._give_up_at)
+        deleted = prune(
+            self._store, pruning.retention(ages), self._batch, self._now(), own, lambda: monotonic() >= self._give_up_at
+        )
         took = monotonic() - began
         if sum(deleted.values()) < self._batch:
             self._has_pruned = True

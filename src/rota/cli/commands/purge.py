@@ -53,7 +53,8 @@ def purge(
     """Delete finished jobs whose retention period has passed. Workers also do this automatically, in small batches. Waiting
     jobs are never deleted: use `rota jobs delete` for those.
 
-    If you give an age, only the states with an age are purged. Otherwise the app's keep_* settings apply.
+    If you give an age, only the states with an age are purged. Otherwise the keep_* settings apply,
+    and a job stays for at least as long as its own app keeps it.
 
     A Redis store that has lost keys is repaired first.
 
@@ -71,7 +72,7 @@ def purge(
     # The time and the periods are fixed now, so that the purge deletes no job that becomes old enough after the count.
     began = current_time(app)
     periods, own = retention.periods(
-        app._core.admin_store, app._core.settings.ages, ages(keep) if keep else None, app.tasks, app.now()
+        app._core.admin_store, app._core.settings.retention, ages(keep) if keep else None, app.tasks, app.now()
     )
     counts = retention.prunable(app.store, periods, began, own)
     total = sum(counts.values())
