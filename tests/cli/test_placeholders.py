@@ -69,6 +69,7 @@ def edit(app: Rota, job: Job[Any], **texts: str) -> str:
         (["--json-args", '[[{"token": "[redacted]"}]]'], None, "data[0].token is the placeholder"),
         (["--json-args", json.dumps([MAIL])], None, "data.content is the placeholder"),
         ([SHOWN_URL], None, "data is a URL with the placeholder"),
+        (["https://shop/?access_token=[redacted]"], None, "data is a URL with the placeholder"),
         (["--from", "-"], '{"data": {"token": "[redacted]"}}', "line 1: data.token is the placeholder"),
         (["--from", "-"], "data,api_key\nhttps://db/?password=[redacted],k\n", "line 2: data is a URL"),
         (["--from", "-", "--rename-column", "k=api_key"], "data,k\n1,[redacted]\n", "line 2: api_key is the placeholder"),

@@ -53,6 +53,30 @@ async def opened(api, url):
         await request.task
 
 
+def test_an_item_keeps_its_plain_token_unless_that_is_a_secret_of_its_job(app):
+    words = [{"token": "Tea"}, {"token": ""}, [{"token": {"id": 7, "text": " is"}}]]
+
+    @app.task
+    def answer(api_key, pin_token):
+        for item in (*words, {"token": f"a {api_key}"}, {"token": pin_token, "access_token": "a"}, {"token": {"secret": "a"}}):
+            current_job().emit("reply", item)
+
+    def read(**options):
+        with TestClient(api_of(app, **options)) as client:
+            return [data["value"] for name, _, data in parse(client.get(f"/v1/jobs/{job.id}/events").text) if name == "item"]
+
+    job = answer.enqueue("hunter2", 42)
+    app.drain()
+    hidden = "[redacted]"
+    assert read() == [
+        *words,
+        {"token": f"a {hidden}"},
+        {"token": hidden, "access_token": hidden},
+        {"token": {"secret": hidden}},
+    ]
+    assert read(redact=["token"])[0] == {"token": hidden}
+
+
 @pytest.mark.all_stores
 def test_every_event_resumes_without_a_gap_or_a_repeat(app):
     @app.task(keep_result=True, max_attempts=1)

@@ -112,6 +112,11 @@ LONG = "sk-live-4eC39HqLyjWDarjtT1zdp7dcXo0aB5uN"
         ({"token": LONG}, f"{LONG[:16]}; {LONG[-16:]}; {LONG[:15]}", f"[redacted]; [redacted]; {LONG[:15]}"),
         ({"token": LONG}, f"'{LONG[:12]}...{LONG[-9:]}' sk-l{CUT}", f"'[redacted]...[redacted]' sk-l{CUT}"),
         ({"dsn": f"postgresql://postgres:{LONG}@db"}, f"postgres refused {LONG}", "postgres refused [redacted]"),
+        (
+            {"url": f"/?access_token={LONG}&token=USDC"},
+            f"/?access_token={LONG}&token=USDC",
+            "/?access_token=[redacted]&token=USDC",
+        ),
         ({"dsn": "postgresql://postgres:postgres@db"}, "postgres refused", "postgres refused"),
         ({"secret_envelope": f'{{"task": "{LONG}"}}'}, f'"{LONG}"}}', f'"{LONG}"}}'),
     ],
@@ -132,6 +137,23 @@ def test_a_stored_text_loses_only_what_is_certainly_secret(arguments, text, stor
 )
 def test_the_password_of_a_url_is_masked_by_its_syntax(text, shown):
     assert texts.Mask()(text) == (shown or text)
+
+
+@pytest.mark.parametrize(
+    ("url", "shown"),
+    [
+        (f"/me?page=2&access_token={LONG * 20}&q=a", "/me?page=2&access_token=[redacted]&q=a"),
+        ("/in?next=/a?apiKey=k#id_token=t", "/in?next=/a?apiKey=[redacted]#id_token=[redacted]"),
+        ("<a href=/?a=1&amp;user%5Biban%5D=DE89>", "<a href=/?a=1&amp;user%5Biban%5D=[redacted]>"),
+        ("/?max_tokens=100&tokenizer=bpe&token_type=bearer&token=&q=token&key=7", None),
+        ('get(f"/me?token={token}") with token=x', None),
+    ],
+)
+def test_a_secret_in_the_query_of_a_url_is_hidden_where_its_job_is_shown(memory, url, shown):
+    row = row_of(memory, memory.named("fetch").enqueue(url=url), reason=f"GET {url} failed", key=url)
+    job = JobSecrets(Redactor(words=["iban"]), row).job()
+    assert (json.loads(job.args), job.reason) == ({"url": shown or url}, f"GET {shown or url} failed")
+    assert job.key == (REDACTED if shown else url)
 
 
 def test_many_secrets_with_one_beginning_are_all_found():

@@ -59,7 +59,7 @@ class Cursor:
             if name not in self.shown:
                 masked = secrets.text(name)
                 self.shown[name] = name if masked == name else masked.replace(REDACTED, _placeholder(update.row.id, name))
-            value = context.redactor.payload(json.dumps(item.value))
+            value = secrets.delivered_item(item.value)
             step = secrets.text(item.step)
             stream = self.shown[name]
             yield event("item", self, {"stream": stream, "n": item.n, "value": value, "step": step, "try_id": item.try_id})

@@ -16,7 +16,7 @@ from rota.stores.base import Store
 from rota.stores.previews import previews, whole_call
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.jobs import JobSecrets
-from rota.tasks.redaction.texts import has_url_password
+from rota.tasks.redaction.texts import has_url_secret
 from rota.tasks.redaction.values import REDACTED, Redactor
 
 _MAX_READ = 10
@@ -55,7 +55,7 @@ def hidden_keys(
     if unread := [each for each in keyed if each.key not in is_secret]:
         is_secret = _by_recent_jobs(store, registry, redactor, limit, unread) | is_secret
     has_secret_key = any(is_secret.values())
-    return {key for key in keys if is_secret.get(key, has_secret_key) or has_url_password(key)}
+    return {key for key in keys if is_secret.get(key, has_secret_key) or has_url_secret(redactor, key)}
 
 
 def _by_own_jobs(store: Store, redactor: Redactor, limit: str, partitions: Sequence[_Partition]) -> dict[str, bool]:

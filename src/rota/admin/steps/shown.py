@@ -105,7 +105,7 @@ class ShownSteps:
         return {secrets: number for number, secrets in enumerate(found, 1)}
 
     def _secrets_in(self, name: str) -> tuple[str, ...]:
-        return tuple(name[start:end] for start, end in self.secrets.mask.spans(name))
+        return tuple(name[start:end] for start, end in self.secrets.mask.masked_spans(name))
 
 
 def _json(name: str) -> str:

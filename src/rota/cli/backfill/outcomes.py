@@ -28,7 +28,7 @@ from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload
 from rota.tasks.redaction.jobs import JobSecrets
-from rota.tasks.redaction.texts import without_url_passwords
+from rota.tasks.redaction.texts import without_url_secrets
 from rota.tasks.redaction.values import REDACTED, masked_json
 
 _MIN_POLL, _MAX_POLL = 0.02, 1.0
@@ -166,7 +166,7 @@ class Outcomes:
         value = self._redacted(column, value)
         if self._renamed and (name := self._renamed.get(fold(column))):
             value = self._redacted(name, value)
-        return without_url_passwords(value) if isinstance(value, str) and self._redactor.hides else value
+        return without_url_secrets(self._redactor, value) if isinstance(value, str) and self._redactor.hides else value
 
     def _redacted(self, name: str, value: object) -> object:
         text = json.dumps(value, ensure_ascii=False, default=str) if isinstance(value, dict | list) else value

@@ -6,13 +6,8 @@ import re
 
 from rota._utils.redaction import is_credential, letters_of
 from rota.tasks.redaction.texts import DISTINCTIVE
-from rota.tasks.redaction.values import SECRET_WORDS, SHORT_SECRET_WORDS, Redactor
+from rota.tasks.redaction.values import DESCRIPTION, SHORT_SECRET_WORDS, Redactor
 
-_SECRET = "|".join(map(letters_of, SECRET_WORDS))
-_DESCRIPTION = re.compile(
-    rf"(?:type|kind|status|cv[cv]check|(?:{_SECRET})(?:s|key)?(?:name|symbol|address|scope|policy|consent))$"
-)
-"""Ends a name such as `token_type` or `secret_name`, but not `secret_maiden_name` or `token_for_scope`."""
 _SHORT_SECRET = re.compile(rf"(?:{'|'.join(SHORT_SECRET_WORDS)})(?:code|value)?\d?$")
 """Ends a name such as `cvv2` or `new_password`, but not `password_ttl`."""
 
@@ -34,5 +29,5 @@ class CertainRedactor(Redactor):
             return True
         name = letters_of(key)
         if len(str(value)) >= DISTINCTIVE:
-            return not _DESCRIPTION.search(name)
+            return not DESCRIPTION.search(name)
         return is_credential(key) or bool(_SHORT_SECRET.search(name))

@@ -22,10 +22,10 @@ from rota.tasks.redaction.texts import (
     DISTINCTIVE,
     Mask,
     Secret,
-    has_url_password,
+    has_url_secret,
     own_secret,
     secrets_in,
-    without_url_passwords,
+    without_url_secrets,
 )
 from rota.tasks.redaction.values import REDACTED, Redactor, masked_json
 
@@ -125,6 +125,30 @@ class JobSecrets:
         """Return the result for a caller who will use it. Only secret fields are hidden, so a link with a token stays whole."""
         return self._result and self._result.text
 
+    def delivered_item(self, item: Any) -> Any:
+        """Like `delivered_result`, for a stream's item. A plain `token` is a model's word, and loses only the job's secrets."""
+        return self._with_tokens(item, self._redactor.payload(json.dumps(item)))
+
+    def _with_tokens(self, item: Any, shown: Any) -> Any:
+        if isinstance(shown, list):
+            return list(map(self._with_tokens, item, shown))
+        if not isinstance(shown, dict):
+            return shown
+        shown = {key: self._with_tokens(item[key], each) for key, each in shown.items()}
+        if "token" in shown and not self._redactor.was_added("token"):
+            shown["token"] = self._masked(self._redactor.value(item["token"]))
+        return shown
+
+    def _masked(self, value: Any) -> Any:
+        """Unlike `value`, this also masks the short secrets."""
+        if isinstance(value, dict):
+            return {self.text(key): self._masked(item) for key, item in value.items()}
+        if isinstance(value, list):
+            return list(map(self._masked, value))
+        if str(value) in self._values:
+            return REDACTED
+        return self.text(value) if isinstance(value, str) else value
+
     def context(self) -> Any:
         return self._context and self.value(self._context.shown)
 
@@ -143,7 +167,7 @@ class JobSecrets:
             return key
         bare, spellings = key.strip('"').casefold(), self.mask.spellings  # a limit's key is JSON
         is_part = len(bare) >= DISTINCTIVE and any(bare in each.casefold() for each in spellings)
-        has_secret = has_url_password(key) or any(len(each) >= _IN_KEY and each in key for each in spellings)
+        has_secret = has_url_secret(self._redactor, key) or any(len(each) >= _IN_KEY and each in key for each in spellings)
         # A key may equal a short secret by chance, so there the task's declaration decides.
         is_short = any(key == each.value for each in self.found) and self._redactor.makes_keys_of_secrets(self._job.task)
         is_cut = CUT in key and any(end - start >= DISTINCTIVE for start, end in self.mask.spans(key))  # see `key_text`
@@ -175,12 +199,12 @@ class JobSecrets:
         return self.value(self._redactor.step(name, stored or "null"))
 
     def value(self, value: Any) -> Any:
-        """Return JSON data with a placeholder wherever a string repeats a distinctive secret, or has a URL's password."""
-        return _without(self._distinctive, value) if self._redactor.hides else value
+        """Return JSON data with a placeholder wherever a string repeats a distinctive secret, or has a URL's secret."""
+        return _without(self._redactor, self._distinctive, value) if self._redactor.hides else value
 
     @cached_property
     def mask(self) -> Mask:
-        return Mask(self.found)
+        return Mask(self.found, redactor=self._redactor)
 
     @cached_property
     def found(self) -> list[Secret]:
@@ -211,10 +235,14 @@ class JobSecrets:
     def _hidden(self) -> list[Secret]:
         found = list(map(own_secret, self._redactor.secret_defaults(self._job.task)))
         for each in (self._arguments, self._context, self._result):
-            if each is not None and (each.text is not each.stored or has_url_password(each.stored)):
+            if each is not None and (each.text is not each.stored or has_url_secret(self._redactor, each.stored)):
                 stored = readable_payload(each.stored) if each is self._arguments else each.stored
                 found += secrets_in(self._redactor, stored, each.shown)
         return found
+
+    @cached_property
+    def _values(self) -> set[str]:
+        return {each.value for each in self.found if each.value.strip()}
 
     @cached_property
     def _distinctive(self) -> list[str]:
@@ -238,7 +266,7 @@ class JobSecrets:
     def _json(self, payload: _Payload) -> str:
         """The payload is walked again only if its text has a secret."""
         repeats_secret = any(json.dumps(each, ensure_ascii=False)[1:-1] in payload.text for each in self._distinctive)
-        if not (repeats_secret or has_url_password(payload.text)):
+        if not (repeats_secret or has_url_secret(self._redactor, payload.text)):
             return payload.text
         return masked_json(payload.text, self.value(payload.shown))
 
@@ -261,13 +289,13 @@ def _payload(stored: str, shown: Any) -> _Payload:
     return _Payload(stored, shown, masked_json(stored, shown))
 
 
-def _without(secrets: list[str], value: Any) -> Any:
+def _without(redactor: Redactor, secrets: list[str], value: Any) -> Any:
     if isinstance(value, dict):
-        return {_without(secrets, key): _without(secrets, item) for key, item in value.items()}
+        return {_without(redactor, secrets, key): _without(redactor, secrets, item) for key, item in value.items()}
     if isinstance(value, list):
-        return [_without(secrets, item) for item in value]
+        return [_without(redactor, secrets, item) for item in value]
     if isinstance(value, str) and not isinstance(value, Hidden):
         for each in secrets:
             value = value.replace(each, REDACTED)
-        return without_url_passwords(value)
+        return without_url_secrets(redactor, value)
     return value

@@ -13,7 +13,7 @@ from rota.errors import ArgumentsError
 from rota.model import NewJob
 from rota.rules.search import Hidden
 from rota.tasks.job_record import decode_payload
-from rota.tasks.redaction.texts import without_url_passwords
+from rota.tasks.redaction.texts import without_url_secrets
 from rota.tasks.redaction.values import REDACTED, Redactor
 
 _WORD = REDACTED.strip("[]")
@@ -30,7 +30,7 @@ class PlaceholderRefused(ArgumentsError):
 
 
 def check_arguments(redactor: Redactor, task: str, payload: str, only: Container[str | int] | None = None) -> None:
-    """Raise `PlaceholderRefused` if a secret field, a mail's content or a URL's password is the placeholder.
+    """Raise `PlaceholderRefused` if a secret field, a mail's content or a URL's secret is the placeholder.
 
     `only` has the names, or for unnamed arguments the indexes, of the arguments to check.
 
@@ -48,19 +48,19 @@ def check_arguments(redactor: Redactor, task: str, payload: str, only: Container
         if value == REDACTED and not redactor.knows(task):
             problem = f"{name} is the placeholder {REDACTED}, and only the task's code shows whether it is secret"
             raise PlaceholderRefused(f"{problem}: {_REMEDY}; to send this text, pass the argument by name, or use --app", name)
-        _check(name, value, shown["*"][index])
+        _check(redactor, name, value, shown["*"][index])
     for name, value in given.items():
         if only is None or name in only:
-            _check(name, value, shown.get(name))
+            _check(redactor, name, value, shown.get(name))
 
 
 def check_value(redactor: Redactor, name: str, text: str) -> None:
     """Like `check_arguments`, for the JSON of a signal, a message or a cell. Its name counts as its key."""
     if _WORD in text:
-        _check("value", decode_payload(text), redactor.step(name, text))
+        _check(redactor, "value", decode_payload(text), redactor.step(name, text))
 
 
-def _check(argument: str, value: Any, shown: Any) -> None:
+def _check(redactor: Redactor, argument: str, value: Any, shown: Any) -> None:
     """`shown` is the redacted `value`. Everything inside a hidden list or object is secret."""
     pending = [(argument, value, shown)]
     while pending:
@@ -73,14 +73,16 @@ def _check(argument: str, value: Any, shown: Any) -> None:
                 pending.append((f"{path}[{index}]", item, shown[index] if isinstance(shown, list) else shown))
         elif value == REDACTED and isinstance(shown, Hidden):
             raise PlaceholderRefused(f"{path} is the placeholder {REDACTED}, not the secret: {_REMEDY}", argument)
-        elif isinstance(value, str) and _is_redacted_url(value):
-            raise PlaceholderRefused(f"{path} is a URL with the placeholder {REDACTED} as its password: {_REMEDY}", argument)
+        elif isinstance(value, str) and _is_redacted_url(redactor, value):
+            raise PlaceholderRefused(
+                f"{path} is a URL with the placeholder {REDACTED} as its password or token: {_REMEDY}", argument
+            )
 
 
-def _is_redacted_url(text: str) -> bool:
+def _is_redacted_url(redactor: Redactor, text: str) -> bool:
     """A sentence that quotes such a URL, as a stored error does, is no URL."""
     if _WORD not in text or len(text.split()) > 1:
         return False
-    # Masking passes over the placeholder, so a stand-in shows whether it is where a password would be.
+    # Masking passes over the placeholder, so a stand-in shows whether it is where a secret would be.
     probe = text.replace(REDACTED, "\0").replace(f"%5B{_WORD}%5D", "\0")  # a URL's class may have quoted the brackets
-    return without_url_passwords(probe).count("\0") < probe.count("\0")
+    return without_url_secrets(redactor, probe).count("\0") < probe.count("\0")

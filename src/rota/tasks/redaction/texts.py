@@ -12,10 +12,11 @@ from os.path import commonprefix
 from typing import Any, NamedTuple
 from urllib.parse import quote, quote_plus, unquote
 
+from rota._utils.redaction import letters_of
 from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
-from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
+from rota.tasks.redaction.values import CELERY_ENVELOPE, DESCRIPTION, REDACTED, Redactor
 
 _WORD = 3
 """A shorter secret is not searched for."""
@@ -41,6 +42,11 @@ _URL_PASSWORD = re.compile(
     """,
     re.VERBOSE,
 )
+_PARAMETER = re.compile(r"(?:&amp;|[?&#])([\w.%\[\]-]{1,64})=")
+"""The name of a parameter in a URL's query or fragment, also in HTML."""
+_PARAMETER_VALUE = re.compile(r"""[^\s&#"'\\<>]+""")
+_LONG_VALUE = "x" * _LONG
+"""Stands for a parameter's value, so that its name alone decides."""
 _NO_PASSWORD = re.compile(r"\*+|\{[^{}]*\}|\[redacted\].*")
 """A password that is hidden already, or a template's field in a line of source code."""
 
@@ -59,9 +65,9 @@ def own_secret(value: str) -> Secret:
 
 
 def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
-    """Return the strings and numbers of a JSON text that are redacted in `shown`, and the long passwords of its URLs."""
-    passwords = (unquote(text[start:end]) for start, end in _url_passwords(text))
-    found = [Secret(each, True) for each in passwords if len(each) >= _LONG]
+    """Return the strings and numbers of a JSON text that are redacted in `shown`, and the long secrets of its URLs."""
+    quoted = [text[start:end] for start, end in _url_secrets(redactor, text)]
+    found = [Secret(each, True) for each in {*quoted, *map(unquote, quoted)} if len(unquote(each)) >= _LONG]
     with suppress(ValueError, RecursionError):
         value = json.loads(complete_json(text) if isinstance(text, TruncatedJson) else text)
         found += _hidden(redactor, value, shown, is_inside=False)
@@ -81,15 +87,31 @@ def without_url_passwords(text: str) -> str:
     return _replaced(text, _url_passwords(text))
 
 
+def has_url_secret(redactor: Redactor, text: str) -> bool:
+    return isinstance(text, str) and bool(_url_secrets(redactor, text))
+
+
+def without_url_secrets(redactor: Redactor, text: str) -> str:
+    """Like `without_url_passwords`, and also for each parameter with a secret name. It is for a text that is only shown.
+
+    >>> without_url_secrets(Redactor(), "/me?access_token=hunter2&token_type=bearer&max_tokens=9")
+    '/me?access_token=[redacted]&token_type=bearer&max_tokens=9'
+    """
+    return _replaced(text, _url_secrets(redactor, text))
+
+
 class Mask:
     """Replaces secrets and the passwords of URLs in texts. With `for_store`, it takes only the secrets that are certain.
+
+    With a `redactor`, it also replaces the secret parameters of any URL.
 
     >>> secrets = [own_secret("Bearer 4eC39HqLyjWDarjt"), Secret("737", is_certain=False)]
     >>> Mask(secrets)("4eC39HqLyjWDarjt, 737, 7370"), Mask(secrets, for_store=True)("4eC39HqLyjWDarjt, 737")
     ('[redacted], [redacted], 7370', '[redacted], 737')
     """
 
-    def __init__(self, secrets: Iterable[Secret] = (), *, for_store: bool = False) -> None:
+    def __init__(self, secrets: Iterable[Secret] = (), *, for_store: bool = False, redactor: Redactor | None = None) -> None:
+        self._redactor = redactor
         self._for_store = for_store
         self.spellings: set[str] = set()
         self._beginnings = _Beginnings()
@@ -109,10 +131,12 @@ class Mask:
                     self._reversed_ends.add(each[::-1])
 
     def __call__(self, text: str) -> str:
-        spans = _url_passwords(text)
-        if self.spellings:
-            spans = _merged([*spans, *self.spans(text)])
-        return _replaced(text, spans)
+        return _replaced(text, self.masked_spans(text))
+
+    def masked_spans(self, text: str) -> list[Span]:
+        """Like `spans`, and with the secrets of URLs."""
+        spans = _url_passwords(text) if self._redactor is None else _url_secrets(self._redactor, text)
+        return _merged([*spans, *self.spans(text)]) if self.spellings else spans
 
     def spans(self, text: str) -> list[Span]:
         """Return where a text has secrets, in order and without overlaps."""
@@ -174,6 +198,21 @@ def _url_passwords(text: str) -> list[Span]:
         return []
     spans = (match.span(match.lastgroup or 0) for match in _URL_PASSWORD.finditer(text))
     return [(start, end) for start, end in spans if not _NO_PASSWORD.fullmatch(text, start, end)]
+
+
+def _url_secrets(redactor: Redactor, text: str) -> list[Span]:
+    spans = _url_passwords(text)
+    end = 0
+    for parameter in _PARAMETER.finditer(text) if "=" in text else ():
+        name = unquote(parameter[1])
+        if parameter.start() < end or not redactor.is_secret(name, _LONG_VALUE) or DESCRIPTION.search(letters_of(name)):
+            continue
+        if value := _PARAMETER_VALUE.match(text, parameter.end()):
+            end = value.end()
+            is_count = len(value[0]) < _LONG and value[0].rstrip(".,;:)").isdecimal() and not redactor.is_secret(name, 0)
+            if not is_count and not _NO_PASSWORD.fullmatch(value[0]):
+                spans.append(value.span())
+    return _merged(spans)
 
 
 def _merged(spans: list[Span]) -> list[Span]:

@@ -28,6 +28,11 @@ SECRET_WORDS = (
     *(*SHORT_SECRET_WORDS, "secret", "token", "credential", "authorization", "cookie"),
     *("api_key", "access_key", "private_key", "session_id", "card_number"),
 )
+_SECRET = "|".join(map(letters_of, SECRET_WORDS))
+DESCRIPTION = re.compile(
+    rf"(?:type|kind|status|cv[cv]check|(?:{_SECRET})(?:s|key)?(?:name|symbol|address|scope|policy|consent))$"
+)
+"""Ends a name such as `token_type` or `secret_name`, but not `secret_maiden_name` or `token_for_scope`."""
 CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
 _CELERY_NAMES = re.compile(r'\{"names":"([^"]*)')
@@ -187,6 +192,10 @@ class Redactor:
             return bool(words)
         is_count = isinstance(value, int | float | None) and _TOKEN_COUNT.search(letters_of(key))
         return not is_count and letters_of(key) != "tokens"
+
+    def was_added(self, word: str) -> bool:
+        """Return whether the user has named this word as secret, even if it is so by default."""
+        return word in self._words[len(SECRET_WORDS) :]
 
     def hides_keys(self, limit: str) -> bool:
         """Return whether a limit's partition keys may be made from a secret. With a job at hand, use `JobSecrets`."""
