@@ -4,14 +4,16 @@ import json
 import math
 from dataclasses import dataclass
 from typing import NamedTuple, NewType
+from uuid import uuid4
 
 import pytest
 from msgspec import Struct
 from msgspec.structs import replace
 from typing_extensions import TypeAliasType
 
-from rota import ConfigError, Limit, Rota
+from rota import ConfigError, Limit, Rota, current_job
 from rota.admin import failure_groups
+from rota.admin.steps.shown import ShownSteps
 from rota.codec.previews import TruncatedJson
 from rota.mail import Mailer, compose
 from rota.model.queries import MAX_ERROR_LENGTH
@@ -154,6 +156,19 @@ def test_a_secret_in_the_query_of_a_url_is_hidden_where_its_job_is_shown(memory,
     job = JobSecrets(Redactor(words=["iban"]), row).job()
     assert (json.loads(job.args), job.reason) == ({"url": shown or url}, f"GET {shown or url} failed")
     assert job.key == (REDACTED if shown else url)
+
+
+def test_a_uuid_that_kombu_has_tagged_is_hidden_with_its_dashes():
+    token = uuid4()
+    assert shown_log({"token": {"__type__": "uuid", "__value__": {"hex": token.hex}}}, [str(token)]) == [REDACTED]
+
+
+def test_steps_that_differ_only_in_the_secret_of_a_url_stay_distinct(memory):
+    names = ["/?page_token=a", "/?page_token=b"]
+    job = memory.task(name="crawl", keep_succeeded="1h")(lambda: [current_job().step(name, int) for name in names]).enqueue()
+    memory.drain()
+    steps = ShownSteps(memory.store, job.id, secrets_of(memory, job))
+    assert [steps.true_name(steps.name(name)) for name in names] == names
 
 
 def test_many_secrets_with_one_beginning_are_all_found():

@@ -5,7 +5,8 @@ from __future__ import annotations
 import base64
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping
+from contextlib import suppress
 from datetime import datetime
 from types import SimpleNamespace
 from typing import Any
@@ -21,7 +22,9 @@ from kombu.exceptions import ContentDisallowed, DecodeError
 from kombu.utils import json as kombu_json
 from kombu.utils.encoding import ensure_bytes
 
+from rota.celery.secrets import MAPS, TaskFinder, names_for_redaction, secret_positions
 from rota.celery.summaries import HEADERS, CustomSummary
+from rota.rules.celery_signatures import Path, later_ids
 from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
 
 ENVELOPE = CELERY_ENVELOPE
@@ -36,10 +39,6 @@ _redactor = Redactor()
 def _redacted(summary: str) -> str:
     """Hide a summary with a secret key. To the dashboard it is one string, in which it finds no keys."""
     return str(REDACTED) if any(map(_redactor.is_secret, _KEY.findall(summary))) else summary
-
-
-def _has_secret(names: Sequence[str], args: list[Any]) -> bool:
-    return any(value is not None and _redactor.is_secret(name, value) for name, value in zip(names, args, strict=False))
 
 
 def _default_headers() -> dict[str, Any]:
@@ -87,14 +86,23 @@ class Message(msgspec.Struct, frozen=True):
         eta = self.headers.get("eta")
         return maybe_make_aware(maybe_iso8601(eta)) if eta else None
 
-    def arguments(self, names: Sequence[str] = ()) -> dict[str, Any]:
+    def arguments(self, find: TaskFinder = lambda _: None, accept: Collection[str] = ()) -> dict[str, Any]:
         """Return the job's arguments. `args` and `kwargs` are plain JSON if the body is, unless the caller summarized them.
 
-        `names` are those of the positional parameters, if one is secret. They are stored before `args`, so a preview has them.
+        If a task that `find` returns gets a secret by position, the names are stored before `args`, so a preview has them.
+        `accept` has the serializers with which any other body may be decoded, to find the calls in it.
         """
         headers = {name: value for name, value in self.headers.items() if value != _DEFAULTS.get(name, ...)}
-        envelope = {"headers": headers, "properties": self.properties, "type": self.content_type, "coding": self.encoding}
+        envelope: dict[str, Any] = {"headers": headers, "properties": self.properties}
+        envelope |= {"type": self.content_type, "coding": self.encoding}
         parts = self._json_parts()
+        decoded = parts or self._parts_with_calls(accept)
+        is_nested = bool(decoded) and (not parts or self.may_have_calls())
+        has_names = bool(names_for_redaction(find(self.task)))
+        secrets: dict[Path, str] = {}
+        if decoded and (is_nested or has_names):
+            found = secret_positions(self.task, decoded[0], decoded[1], find, nested=is_nested)
+            secrets = {path: " ".join(names) for path, names in found}
         custom = [isinstance(headers.get(name), CustomSummary) for name in HEADERS]
         if parts and not any(custom):
             args, kwargs, embed = parts
@@ -105,12 +113,23 @@ class Message(msgspec.Struct, frozen=True):
                 parts[at] if parts and not custom[at] else _redacted(summary) for at, summary in enumerate(self._summaries())
             )
             envelope["body"] = base64.b64encode(self.body).decode()
-        if not names or (isinstance(args, list) and not _has_secret(names, args)):
+            if decoded and isinstance(decoded[2], dict) and (later := later_ids(decoded[2])):
+                envelope["later"] = later
+        if not parts:  # a summary is one string, which can only be hidden whole
+            hidden = {path[0] for path in secrets}
+            if not custom[0] and (has_names or "args" in hidden):
+                args = str(REDACTED)
+            if not custom[1] and "kwargs" in hidden:
+                kwargs = str(REDACTED)
+        if not (parts and secrets):
             return {"id": self.id, "args": args, "kwargs": kwargs, ENVELOPE: _encode_envelope(envelope)}
-        if isinstance(args, str) and not custom[0]:
-            args = str(REDACTED)
-        named = _encode_envelope({"names": " ".join(names)} | envelope)
-        return {"id": self.id, ENVELOPE: named, "args": args, "kwargs": kwargs}
+        named = {"names": secrets.pop(("args",), None), "nested": list(secrets.items())}
+        envelope = {name: value for name, value in named.items() if value} | envelope
+        return {"id": self.id, ENVELOPE: _encode_envelope(envelope), "args": args, "kwargs": kwargs}
+
+    def may_have_calls(self) -> bool:
+        """Return false if the body certainly has no signature. A serializer keeps a key's text, so nothing is decoded."""
+        return self.task in MAPS or b"subtask_type" in self._decompressed()
 
     def call(self) -> list[Any]:
         """Return `args` and `kwargs` with their secrets: as plain JSON if the body is, and otherwise as summaries."""
@@ -169,10 +188,19 @@ class Message(msgspec.Struct, frozen=True):
         return payload
 
     def _decode(self, accept: Iterable[str] | None) -> Any:
-        body = self.body
-        if method := self.headers.get("compression"):
-            body = compression.decompress(body, method)
-        return serialization.loads(body, self.content_type, self.encoding, accept=serialization.prepare_accept_content(accept))
+        accepted = serialization.prepare_accept_content(accept)
+        return serialization.loads(self._decompressed(), self.content_type, self.encoding, accept=accepted)
+
+    def _decompressed(self) -> bytes:
+        method = self.headers.get("compression")
+        return compression.decompress(self.body, method) if method else self.body
+
+    def _parts_with_calls(self, accept: Collection[str]) -> list[Any] | None:
+        with suppress(Exception):  # the worker reports a message that cannot be read
+            if accept and self.may_have_calls():
+                args, kwargs, embed = self._decode(accept)
+                return [args, kwargs, embed]
+        return None
 
     def _summaries(self) -> list[str]:
         return [str(self.headers.get(name)).encode(errors="replace").decode() for name in HEADERS]

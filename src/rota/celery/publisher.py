@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from contextlib import nullcontext
 from contextvars import ContextVar
 from functools import cache, lru_cache, partial
@@ -20,7 +20,6 @@ from rota.app.app import declare_own_task
 from rota.celery import completion
 from rota.celery.apps import task_named
 from rota.celery.message import Message
-from rota.celery.secrets import names_for_redaction
 from rota.celery.settings import Settings, client
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import values_at
@@ -100,8 +99,13 @@ def persist(write: Callable[[], _T]) -> _T:
     return write() if current is None else current.persist(write)
 
 
-def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
+def enqueue(url: str, settings: Settings, queue: str, message: Message, accept: Collection[str] | None = None) -> None:
+    """Pass `accept` unless this process has serialized the message, and may therefore read it."""
     task = task_named(url, message.task)
+
+    def find(name: str) -> Any:
+        return task if name == message.task else task_named(url, name)
+
     attempts = attempts_of(task)
     rota = client(url, settings.max_payload)
     priority = _priority(message.priority, settings)
@@ -110,7 +114,7 @@ def enqueue(url: str, settings: Settings, queue: str, message: Message) -> None:
     connection = _transaction(settings.transaction)
     if eta is not None or connection is not None:
         call = call.using(run_at=eta, connection=connection)
-    arguments = message.arguments(names_for_redaction(task))
+    arguments = message.arguments(find, [message.content_type] if accept is None else accept)
     call.enqueue(**{name: msgspec.Raw(msgspec.json.encode(value)) for name, value in arguments.items()})
 
 

@@ -33,6 +33,7 @@ from rota.celery.publisher import forget_retry, latest
 from rota.celery.secrets import secrets_of_request
 from rota.celery.store_errors import tolerating, warn
 from rota.celery.values import store_at, values_at
+from rota.rules.celery_signatures import task_ids
 
 log = logging.getLogger("rota")
 
@@ -260,7 +261,7 @@ def revoke(request: Any, *, terminated: bool = False, expired: bool = False) -> 
     backend, context = request.task.backend, request._context
     error = TaskRevokedError("terminated" if terminated else "expired" if expired else "revoked")
     if request.store_errors:
-        for id in celery_jobs.task_ids(context.chain or ()):
+        for id in filter(None, task_ids(context.chain)):
             backend.store_result(id, error, states.REVOKED)
     options = {"store_result": request.store_errors, "call_errbacks": False, "state": states.REVOKED}
     backend.mark_as_failure(request.id, error, request=context, **options)

@@ -189,7 +189,8 @@ class Runner:
         request = self._request(task, message, redelivered=redelivered)
         attempt = cast(Attempt, attempt_of(job))
         is_summarized = isinstance(arguments["args"], str) or isinstance(arguments["kwargs"], str)
-        if is_summarized or has_secret_parameter(task):
+        has_tagged_value = b'"__type__"' in message.body  # the task gets it in another form than the job has
+        if is_summarized or has_tagged_value or has_secret_parameter(task) or message.may_have_calls():
             for each in arguments_seen(request):
                 attempt.note_value(each)
         if revoked or _has_expired(request):

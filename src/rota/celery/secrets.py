@@ -4,27 +4,110 @@ from __future__ import annotations
 
 import base64
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from functools import lru_cache, partial
-from inspect import Signature
+from inspect import Parameter, Signature
 from types import ModuleType
-from typing import Any
+from typing import Any, NamedTuple
 from uuid import UUID
 
 from rota._utils.signatures import read_signature
 from rota.execution.secrets import Secrets, Seen
+from rota.rules.celery_signatures import Path, lists_at, signatures, with_names
 from rota.tasks.redaction.values import Redactor
+
+TaskFinder = Callable[[str], Any]
+"""Returns the task of a name, or `None` if this process does not have it."""
+MAPS = ("celery.map", "celery.starmap", "celery.chunks")
+_UNLOCK = "celery.chord_unlock"
+"""Sends a chord's callback, if the result backend cannot count a chord's tasks."""
+_BY_KEYWORD = (Parameter.KEYWORD_ONLY, Parameter.VAR_KEYWORD)
+_redactor = Redactor()
+
+
+class _Call(NamedTuple):
+    task: object
+    path: Path
+    """Leads to its positional arguments, or to those of each call of a map."""
+    counts: Collection[int]
+    """How many positional arguments it has."""
+    keywords: Collection[str] = ()
+    prepended: tuple[int, int] = (0, 0)
+    """The fewest and the most arguments that Celery puts before those: the result of an earlier task."""
+
+
+def secret_positions(
+    task: str, args: Any, kwargs: Any, find: TaskFinder, *, nested: bool
+) -> Iterator[tuple[Path, Sequence[str]]]:
+    """Yield the path and the names of each list of positional arguments that has a secret.
+
+    The paths begin with "args" or "kwargs". With `nested`, the calls in the arguments count too.
+    """
+    message = {"task": task, "args": args, "kwargs": kwargs, "immutable": True}
+    calls = [_call_of((), message)]
+    if nested:
+        arguments = {"args": args, "kwargs": kwargs}
+        callbacks = {path for path, _ in signatures(arguments)} if task == _UNLOCK else set()
+        calls += [_call_of(*each, gets_result=each[0] in callbacks) for each in signatures(arguments, in_arguments=True)]
+    for call in calls:
+        if not (call.counts and isinstance(call.task, str) and names_for_redaction(found := find(call.task))):
+            continue
+        names = _names(found, min(call.counts), max(call.counts), frozenset(call.keywords), call.prepended)
+        values = (each for given in lists_at(message, call.path) for each in with_names(names, given))
+        if any(value is not None and _redactor.is_secret(name, value) for name, value in values):
+            yield call.path, names
+
+
+def _call_of(path: Path, signature: Mapping[str, Any], *, gets_result: bool = False) -> _Call:
+    task, kwargs = signature["task"], signature.get("kwargs")
+    if not isinstance(kwargs, dict):
+        kwargs = {}
+    if task not in MAPS:
+        prepended = (0, 0) if signature.get("immutable") else (int(gets_result), 1)
+        return _Call(task, (*path, "args"), list(map(len, lists_at(signature, ["args"]))), kwargs, prepended)
+    inner = kwargs.get("task")
+    name = inner.get("task") if isinstance(inner, dict) else inner
+    if task == "celery.map":  # each item is a first argument
+        return _Call(name, (*path, "kwargs", "it"), [1])
+    return _Call(name, (*path, "kwargs", "it", None), set(map(len, lists_at(kwargs, ["it", None]))))
+
+
+@lru_cache(1024)
+def _names(task: Any, shortest: int, longest: int, keywords: frozenset[str], prepended: tuple[int, int]) -> Sequence[str]:
+    """Return a name for each positional argument: that of a secret parameter, if the argument may go to one.
+
+    If a call has too few arguments or too many, a decorator adds or takes some, and the others may move by as many places.
+    """
+    parameters = [each for each in _signature(task).parameters.values() if each.kind not in _BY_KEYWORD]
+    names = [each.name for each in parameters]
+    has_rest = parameters[-1].kind is Parameter.VAR_POSITIONAL
+    fixed = parameters[:-1] if has_rest else parameters
+    required = sum(each.default is each.empty and each.name not in keywords for each in fixed)
+    least, most = prepended
+    if not has_rest:
+        most = min(most, max(0, len(names) - shortest))
+        least = min(least, len(names) - longest)
+    most = max(most, required - shortest)
+    chosen = []
+    for at in range(min(longest, len(names)) if has_rest else longest):
+        possible = names[max(0, at + least) : at + most + 1] or names[-1:]
+        chosen.append(next((name for name in possible if _redactor.is_secret(name, 0)), possible[0]))
+    return chosen
 
 
 def arguments_seen(request: Any) -> list[Seen]:
     """Return the arguments of a decoded request, with the positional ones under the names of their parameters."""
+    task, args, kwargs = request.task, request.args, request.kwargs
     try:
-        positional = _signature(request.task).bind_partial(*request.args).arguments
+        positional = _signature(task).bind_partial(*args).arguments
     except TypeError:
-        positional = {"": request.args}
+        positional = {"": args}
+    named = [*positional.items(), *kwargs.items()]
+    for path, names in secret_positions(task.name, args, kwargs, task.app.tasks.get, nested=True):
+        named += [each for given in lists_at({"args": args, "kwargs": kwargs}, path) for each in with_names(names, given)]
     seen = []
-    for name, value in (*positional.items(), *request.kwargs.items()):
+    for name, value in named:
         with suppress(Exception):  # an unpickled value may be circular, or have any code
             text = json.dumps(value, skipkeys=True, check_circular=False, default=partial(_as_json, {}))
             seen.append(Seen(text, str(name)))
@@ -41,15 +124,15 @@ def secrets_of_request(request: Any) -> Secrets:
 
 @lru_cache(1024)
 def has_secret_parameter(task: Any) -> bool:
-    return any(map(Redactor().is_secret, _signature(task).parameters))
+    return any(map(_redactor.is_secret, _signature(task).parameters))
 
 
 @lru_cache(1024)
 def names_for_redaction(task: Any) -> tuple[str, ...]:
     """Return the names of a task's positional parameters if one of them is secret. An unknown task has none."""
     parameters = () if task is None else _signature(task).parameters.values()
-    names = tuple(each.name for each in parameters if each.kind not in (each.KEYWORD_ONLY, each.VAR_KEYWORD))
-    return names if any(Redactor().is_secret(each, 0) for each in names) else ()  # `max_tokens` is a count
+    names = tuple(each.name for each in parameters if each.kind not in _BY_KEYWORD)
+    return names if any(_redactor.is_secret(each, 0) for each in names) else ()  # `max_tokens` is a count
 
 
 @lru_cache(1024)

@@ -118,7 +118,7 @@ def _enqueue(celery: Any, url: str, queue: str, message: Message, revoked: Conta
     backend = celery.tasks.get(message.task, celery).backend
     if is_revoked := message.id in revoked or state_of(backend, message.id) == states.REVOKED:
         revocations_at(url).add(keys_for(message.id, {}))
-    enqueue(url, settings_of(celery.conf.broker_transport_options), queue, message)
+    enqueue(url, settings_of(celery.conf.broker_transport_options), queue, message, celery.conf.accept_content)
     return f"moved to {queue} as revoked" if is_revoked else f"moved to {queue}"
 
 

@@ -30,6 +30,7 @@ from shop import app, events, native
 
 from rota import ConfigError, NotSupported, Rota, RotaError, Transition
 from rota.admin.arguments import can_enqueue
+from rota.admin.celery_jobs import later_task_ids
 from rota.celery import beat, checks, command, event_log, features, transfer
 from rota.celery.control import Control
 from rota.celery.runner import Runner
@@ -295,6 +296,52 @@ def test_a_call_hides_arguments_with_its_own_summary(worker):
 def test_a_stored_error_loses_the_secrets_that_the_task_got(worker, args, kwargs, options):
     job = ended(shop.pay.apply_async(["order-of-ada", *args], kwargs, **options))
     assert job.reason.endswith("order-of-ada was refused with [redacted]")
+
+
+TOKEN = "made-up-7715"
+ORDER = "order-of-ada"
+NESTED = {
+    "starmap": lambda: shop.pay.starmap([(ORDER, TOKEN), (ORDER,)]),
+    "chunks": lambda: shop.pay.chunks([(ORDER, TOKEN)], 5).group().tasks[0],
+    "decorator": lambda: shop.refund.s(ORDER, TOKEN),
+    "map": lambda: shop.log_in.map([TOKEN]),
+    "chord": lambda: app.signature("celery.chord_unlock", ["group", shop.settle.s(ORDER, TOKEN) | shop.echo.s()]),
+    "argument": lambda: shop.echo.s(then=[group(shop.pay.si(ORDER, TOKEN), shop.echo.s(1))]),
+}
+
+
+@pytest.mark.parametrize("name", NESTED)
+def test_a_nested_call_hides_only_its_secret(name):
+    for options in ({"compression": "zlib"}, {"serializer": "pickle"}, {}):
+        [job] = jobs_of(NESTED[name]().apply_async(queue="unserved", **options))
+        shown = str(Redactor().arguments(job.row))
+        assert TOKEN not in shown
+    assert ORDER in shown or name == "map"
+
+
+@pytest.mark.parametrize("name", ["starmap", "decorator", "map"])
+def test_a_nested_call_gets_its_secret_and_its_error_loses_it(worker, name):
+    result = NESTED[name]().apply_async(compression="zlib")
+    assert ended(result).reason.endswith(f"{ORDER} was refused with [redacted]")
+    with pytest.raises(ValueError, match=f"{ORDER} was refused with {TOKEN}"):
+        get(result)
+
+
+@pytest.mark.parametrize("token", [uuid4(), b"hunter22"], ids=["UUID", "bytes"])
+def test_a_stored_error_loses_a_secret_that_kombu_has_tagged(worker, token):
+    assert "[redacted]" in ended(shop.open_account.delay({"token": token})).reason
+
+
+@pytest.mark.parametrize("options", [{}, {"compression": "zlib"}, {"serializer": "pickle"}, {"argsrepr": "hidden"}])
+def test_a_job_knows_its_later_tasks(options):
+    def later(result):
+        return later_task_ids(jobs_of(result)[0].row)
+
+    first = shop.echo.s(shop.echo.s()).set(queue="unserved", **options)
+    last = (first.clone() | shop.echo.s()).apply_async()
+    assert later(last.parent) == [last.id]
+    assert later(first.apply_async(link=shop.echo.s())) == [None]
+    assert later(first.apply_async(link_error=shop.echo.s())) == []
 
 
 def test_the_secrets_of_unpickled_arguments_are_found():

@@ -2,6 +2,7 @@
 
 import os
 import time
+from functools import wraps
 from pathlib import Path
 
 from celery import Celery, Task, signals
@@ -87,6 +88,30 @@ def fail(message):
 @app.task(bind=True)
 def pay(self, order, token=None, login=None):
     raise ValueError(f"{order} was refused with {token}")
+
+
+@app.task
+def log_in(token):
+    raise ValueError(f"order-of-ada was refused with {token}")
+
+
+@app.task
+def open_account(account):
+    log_in(account["token"])
+
+
+def with_session(function):
+    return wraps(function)(lambda *args, **kwargs: function("session", *args, **kwargs))
+
+
+@app.task
+@with_session
+def refund(session, order, token):
+    raise ValueError(f"{order} was refused with {token}")
+
+
+@app.task
+def settle(results, order, token=None): ...
 
 
 @app.task(bind=True, max_retries=1)

@@ -16,6 +16,7 @@ from rota._utils.redaction import letters_of
 from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.codec.text import escape
 from rota.rules.logs import CUT, LINE_BYTES
+from rota.rules.search import without_type_tags
 from rota.tasks.redaction.values import CELERY_ENVELOPE, DESCRIPTION, REDACTED, Redactor
 
 _WORD = 3
@@ -239,6 +240,8 @@ def _hidden(redactor: Redactor, value: Any, shown: Any, *, is_inside: bool) -> I
     """Yield the secrets of a value. `is_inside` says that it is part of a list or an object that is hidden as a whole."""
     if not (is_inside or shown is REDACTED) and value == shown:  # much faster than walking it
         return
+    if isinstance(value, dict) and value.get("__type__") == "uuid" and (is_inside or shown is REDACTED):
+        yield own_secret(str(without_type_tags(value)))  # Kombu stores it without its dashes
     if shown is REDACTED and isinstance(value, dict | list):
         yield from _hidden(redactor, value, redactor.value(value), is_inside=True)
     elif isinstance(value, dict) and isinstance(shown, dict):

@@ -6,6 +6,7 @@ import inspect
 import json
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from functools import lru_cache
 from itertools import zip_longest
 from types import UnionType
@@ -18,6 +19,7 @@ from rota.codec.previews import TRUNCATED_KEY, TruncatedJson, complete_json
 from rota.errors import ConfigError
 from rota.model import Claimed, JobRow, NewJob
 from rota.model.context_facts import METADATA
+from rota.rules.celery_signatures import lists_at, with_names
 from rota.rules.limits import Declared, named_parameters
 from rota.rules.search import Hidden, without_type_tags
 from rota.tasks.declaration.keys import FairKey, UniqueKey
@@ -35,8 +37,8 @@ DESCRIPTION = re.compile(
 """Ends a name such as `token_type` or `secret_name`, but not `secret_maiden_name` or `token_for_scope`."""
 CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
-_CELERY_NAMES = re.compile(r'\{"names":"([^"]*)')
-"""How an envelope begins that names its task's positional parameters. A preview may lack its end."""
+_CELERY_NAMES = ('{"names":', '{"nested":')
+"""How an envelope begins that names positional arguments. It precedes them, so a preview that lacks its end lacks them too."""
 REDACTED = Hidden("[redacted]")
 TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
@@ -133,11 +135,17 @@ class Redactor:
             shown["*"] = [self._member(name, item, hints.get(name, ()), 1) for name, item in zip(names, unnamed, strict=True)]
             if isinstance(job.args, TruncatedJson) and self._may_be_secret(job.task, found):
                 shown["*"] = [REDACTED] * len(unnamed)
-        if isinstance(args := shown.get("args"), list) and (named := _CELERY_NAMES.match(str(found.get(CELERY_ENVELOPE)))):
-            names = named[1].split()
-            padded = names + names[-1:] * len(args)  # the last one may be `*args`
-            shown["args"] = [REDACTED if self.is_secret(*each) else each[1] for each in zip(padded, args, strict=False)]
+        if isinstance(envelope := found.get(CELERY_ENVELOPE), str) and envelope.startswith(_CELERY_NAMES):
+            with suppress(ValueError, TypeError, LookupError, AttributeError, RecursionError):
+                self._hide_positional(shown, json.loads(envelope))
         return _marked(job.args, shown)
+
+    def _hide_positional(self, shown: dict[str, Any], envelope: dict[str, Any]) -> None:
+        """Redact the positional arguments of a Celery task, and of the calls in its arguments."""
+        own = [(["args"], envelope["names"])] if "names" in envelope else []
+        for path, names in own + envelope.get("nested", []):
+            for args in lists_at(shown, path):
+                args[:] = [REDACTED if self.is_secret(*each) else each[1] for each in with_names(names.split(), args)]
 
     def positional_names(self, task: str, arguments: Mapping[str, Any]) -> list[str]:
         """Return the parameter of each unnamed argument, or nothing without the task's code."""

@@ -344,7 +344,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
         f"cannot be retried: {refusal}" if refusal else f"{with_program(retry, app._core.program())}  (after fixing the cause)"
     )
     if not refusal and later_task_ids(row):
-        advice += "; this also runs the later steps of its Celery chain or chord"
+        advice += "; this also runs the later steps of its Celery chain, chord or link"
     _print_job(shown, marks.warnings, names, now, advice, secrets.parameters())
     if lasting is not None:
         _print_field("key until", iso_timestamp(lasting.expires_at) or "forever")
