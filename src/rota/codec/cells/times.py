@@ -15,6 +15,8 @@ _DATE = re.compile(
     r"(?ai)(?:(?:mon|tue|wed|thu|fri|sat|sun)[a-z]*,? +)?"
     r"(\d{1,4}|[a-z]+)(?:st|nd|rd|th)?[-/., ]+(\d\d?|[a-z]+)(?:st|nd|rd|th)?[-/., ]+(\d{1,4})(?:(?:T|,? +)(.+))?"
 ).fullmatch
+_SERIAL = re.compile(r"(?a)\d{5}(?:[.,]\d+)?").fullmatch
+"""A date from 1927 to 2173 as a spreadsheet stores it. The fraction is the time of day."""
 _TIME = re.compile(
     r"(?ai)(\d\d?)(:\d\d(?::\d\d(?:[.,]\d+)?)?)? *(?:([ap])\.?m\.?)? *(?:(z|utc|gmt)|(?:utc|gmt)?([+-]\d\d(?::?\d\d)?))?"
 ).fullmatch
@@ -66,6 +68,11 @@ class Times:
         if _ISO(text) and not (text.isdigit() and (self._form or text[:2] not in ("19", "20") or text[4:6] > "12")):
             with suppress(ValueError):
                 return datetime.fromisoformat(text)
+        if _SERIAL(text):
+            raise ValueError(
+                "is not a date, but looks like a spreadsheet's date serial: format the column as dates and export it again, "
+                "or pass the --date-format that it has"
+            )
         if self._pattern:
             raise ValueError(f"is not a date in the format {self._pattern!r}: correct it, or change --date-format")
         found = _DATE(" ".join(text.split()))

@@ -132,6 +132,8 @@ class CellType:
                 return self.read(text)
             if not self._registered and (whole := re.fullmatch(r"(-?\d+)(?:\.0+)?", text)):  # pandas writes 42.0
                 return self.read(whole[1])
+            if type(value) is float and self.takes_dates and not self._registered:  # the reader of dates names the cause
+                return self.read(text)
             raise ArgumentsError(f"{brief(text)} {error}") from None
 
     def read_value(self, value: Any) -> Any:
