@@ -299,6 +299,24 @@ def test_compose_refuses_a_header_that_is_given_twice() -> None:
             letter(headers={name: "eve@example.org"})
 
 
+@pytest.mark.parametrize("parser", [policy.default, policy.compat32], ids=["default", "compat32"])
+def test_an_attached_message_may_have_raw_utf8_headers(shop: Mailer, parser: Any) -> None:
+    headers = {
+        "Subject": "Rückgabe 日本語 " * 9 + "bitte",
+        "From": '"Müller, Jörg" <jm@example.org>',
+        "Content-Disposition": 'inline; filename="Grüße.txt"',
+    }
+    received = "".join(f"{name}: {value}\r\n" for name, value in headers.items()).encode() + b"X-Old: \xfc\r\n\r\nHallo\r\n"
+    message = letter()
+    message.add_attachment(attached := email.message_from_bytes(received, policy=parser))
+    before = list(attached.raw_items())
+    made = shop.letter(message)
+    [sent] = (part.get_content() for part in made.message.iter_attachments())
+    assert {name: sent[name] for name in headers} == headers
+    assert made.content.count("unknown-8bit") == 1  # only the header that is not UTF-8
+    assert list(attached.raw_items()) == before
+
+
 def test_compose_refuses_text_that_was_not_decoded() -> None:
     for field in ({"text": "a\udce4"}, {"html": "a\udce4"}, {"text": None, "html": "a\udce4"}):
         with pytest.raises(MessageRefused, match="the text contains a lone surrogate"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from base64 import encodebytes
 from binascii import b2a_qp
+from contextlib import suppress
 from copy import copy as shallow
 from email import policy
 from email.generator import BytesGenerator
@@ -16,6 +17,7 @@ from typing import Any, TypeVar
 from rota._introspection.private_parts import require
 from rota.mail.errors import MessageRefused
 from rota.mail.message.encoding import ENCODED_LINE, MAX_LINE
+from rota.mail.message.headers import encode_received
 
 
 class _SendPolicy(policy.EmailPolicy):
@@ -57,6 +59,25 @@ def render_body(message: EmailMessage, *, needs_body: bool = True) -> tuple[list
         raise MessageRefused(f"the message cannot be serialized: {type(error).__name__}: {error}") from error
     head, _, body = _LINE_END.sub("\n", text).partition("\n\n")
     return head.split("\n"), body if body.endswith("\n") else f"{body}\n"
+
+
+def with_ascii_attachments(message: EmailMessage) -> EmailMessage:
+    """Return a copy in which the messages that are attached have ASCII headers."""
+    copy = _copy_structure(message)
+    _encode_attached_headers(copy, is_attached=False)
+    return copy
+
+
+def _encode_attached_headers(part: Message, is_attached: bool) -> None:
+    headers = vars(part)["_headers"]
+    for index, (name, raw) in enumerate(headers):
+        if is_attached and type(raw) is str and not raw.isascii():
+            with suppress(Exception):  # the header parser raises many types, and `Headers` refuses what stays
+                headers[index] = name, encode_received(name, raw)
+    # Encoding a signed part would break its signature.
+    if part.is_multipart() and part.get_content_type() != "multipart/signed":
+        for each in vars(part)["_payload"]:
+            _encode_attached_headers(each, is_attached or part.get_content_maintype() == "message")
 
 
 def _has_content(part: Message) -> bool:

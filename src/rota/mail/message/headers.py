@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 import re
+from contextlib import suppress
 from datetime import datetime
+from email.header import Header
 from email.headerregistry import HeaderRegistry
 from email.message import EmailMessage, Message
 from email.utils import format_datetime
@@ -12,7 +14,7 @@ from typing import Any
 from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.addresses import Mailbox, mailboxes, render_address_header
-from rota.mail.message.encoding import structured_header, text_header
+from rota.mail.message.encoding import ENCODED_LINE, structured_header, text_header
 
 _RECIPIENT_HEADERS = ("To", "Cc", "Bcc")
 _ADDRESSES = frozenset({"from", "sender", "reply-to", "to", "cc", "bcc"})
@@ -39,7 +41,7 @@ class Headers:
 
     def __init__(self, message: EmailMessage, sender: str | None) -> None:
         for part in message.walk():
-            check_headers(part)
+            check_headers(part, may_repeat=part is not message)
         self._message = message
         self._from: Any = message["From"]
         if self._from is None:
@@ -127,20 +129,41 @@ def check_text(name: str, text: str) -> None:
         raise MessageRefused(f"{name}: {brief(text)} contains {_describe_character(found[0])}: {_remedy(found[0])}")
 
 
-def check_headers(part: Message) -> None:
+def check_headers(part: Message, may_repeat: bool) -> None:
     """Reject names and values that could inject another header, and duplicates of single-valued headers."""
     seen: set[str] = set()
     for name, raw in part.raw_items():
         if not isinstance(name, str) or not _NAME.fullmatch(name):
             raise MessageRefused(f"{brief(name)} is not a valid header name: use ASCII without spaces or colons")
         # A parsed message keeps its folds, which are valid. Any other line break is ambiguous and is rejected.
-        for value in (_FOLD.sub("", str(raw)), _decoded(part, name, raw)):
+        unfolded = _FOLD.sub("", str(raw))
+        for value in (unfolded, _decoded(part, name, unfolded if type(raw) is str else raw)):
             check_text(name, value)
             if len(value) > _MAX_HEADER_LENGTH and name.lower() not in _ADDRESSES | _RESENT:
                 raise MessageRefused(f"{name}: the header has {len(value):,} characters; the maximum is {_MAX_HEADER_LENGTH:,}")
-        if name.lower() in seen and name.lower() in _SINGLE_VALUED:
+        if name.lower() in seen and name.lower() in _SINGLE_VALUED and not may_repeat:
             raise MessageRefused(f"{name}: the header occurs twice, but is allowed only once")
         seen.add(name.lower())
+
+
+def encode_received(name: str, raw: str) -> str:
+    """Return an ASCII value for a header that was received with raw UTF-8 (RFC 6532) or other bytes.
+
+    The standard library would label UTF-8 as an unknown charset, and fails on some headers.
+    """
+    data = _FOLD.sub("", raw).encode(errors="surrogateescape")
+    text = data.decode(errors="replace")
+    if text.encode() != data:
+        return Header(data, "unknown-8bit", header_name=name).encode(maxlinelen=ENCODED_LINE)
+    if name.lower() in ("content-type", "content-disposition"):
+        return HeaderRegistry()(name, text)
+    decoded = str(HeaderRegistry()("Subject", text))  # it may also have encoded words
+    line = text_header(name, _FORBIDDEN.sub(" ", decoded))
+    if name.lower() in _ADDRESSES | _RESENT:
+        with suppress(MessageRefused):  # an address without an ASCII form stays readable as text
+            addresses, needs_utf8 = render_address_header(name, address_header(name, text))
+            line = line if needs_utf8 else addresses
+    return line.partition(":")[2].lstrip()
 
 
 def _exactly_one(found: list[Mailbox], name: str) -> Mailbox:

@@ -14,7 +14,7 @@ from msgspec import Struct
 from rota.codec.values import brief
 from rota.mail.errors import MessageRefused
 from rota.mail.message.addresses import Mailbox
-from rota.mail.message.body import render_body
+from rota.mail.message.body import render_body, with_ascii_attachments
 from rota.mail.message.encoding import MAX_LINE
 from rota.mail.message.headers import Headers
 
@@ -57,7 +57,8 @@ def render_message(
 
     `sender` is the default From, `now` the default Date, and `domain_id` the local part of a generated Message-ID.
     """
-    headers = Headers(_require_email_message(message), sender)
+    message = with_ascii_attachments(_require_email_message(message))
+    headers = Headers(message, sender)
     to = headers.recipients()
     if not to:
         raise MessageRefused("the message has no recipient: set To, Cc or Bcc")
