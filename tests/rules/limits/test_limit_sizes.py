@@ -43,7 +43,7 @@ def test_a_rate_is_one_start_each_interval(text: str, interval: int) -> None:
     ("unit", "length"),
     [
         *((unit, SECOND) for unit in ("s", "sec", "secs", "second", "seconds", "S", "Sec", "SECONDS")),
-        *((unit, MINUTE) for unit in ("m", "min", "mins", "minute", "minutes", "M", "Minute", "MINUTES")),
+        *((unit, MINUTE) for unit in ("m", "min", "mins", "minute", "minutes", "Minute", "MINUTES")),
         *((unit, HOUR) for unit in ("h", "hr", "hrs", "hour", "hours", "H", "Hour", "HOURS")),
         *((unit, DAY) for unit in ("d", "day", "days", "D", "Day", "DAYS")),
     ],

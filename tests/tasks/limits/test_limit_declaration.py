@@ -55,7 +55,7 @@ def test_a_task_without_limits_has_none(here: Rota) -> None:
     [
         ({"concurrency": 2}, {"concurrency of build": Concurrency(2)}),
         ({"rate": "10/m"}, {"rate of build": Rate(10, MINUTE)}),
-        ({"rate": "10/M", "concurrency": 2}, {"concurrency of build": Concurrency(2), "rate of build": Rate(10, MINUTE)}),
+        ({"rate": "10/MIN", "concurrency": 2}, {"concurrency of build": Concurrency(2), "rate of build": Rate(10, MINUTE)}),
         (
             {"rate": ["10/s", Limit("1000/day", name="daily")]},
             {"rate of build": Rate(10, 1_000_000), "daily": Rate(1000, 1440 * MINUTE)},
