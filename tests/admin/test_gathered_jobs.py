@@ -36,6 +36,31 @@ def test_an_edited_priority_goes_to_the_jobs_that_inherited_it(clocked, monkeypa
     assert job.refresh().status == "succeeded"
 
 
+def test_a_job_whose_priority_was_edited_by_hand_keeps_it(clocked):
+    job = workflow(clocked, leaves=3)
+    raised, lowered, other = clocked.jobs(task="leaf")
+    raised.edit(priority=50)
+    job.edit(priority=5)
+    lowered.edit(priority=0)
+    job.edit(priority=7)
+    assert [each.refresh().priority for each in (raised, lowered, other)] == [50, 0, 7]
+
+
+def test_a_job_that_was_running_during_an_edit_follows_the_next_one(clocked):
+    leaf = clocked.task(lambda: None, name="leaf", queue="unserved")
+
+    @clocked.task(name="part")
+    def part() -> None:
+        job.edit(priority=5)
+        current_job().gather("leaves", leaf, [()])
+
+    job = clocked.task(lambda: current_job().gather("parts", part, [()]), name="sync", priority=-2).enqueue()
+    clocked.drain(["default"])
+    assert sorted(each.priority for each in clocked.jobs()) == [-2, -2, 5]
+    job.edit(priority=5)
+    assert [each.priority for each in clocked.jobs()] == [5, 5, 5]
+
+
 def test_a_bulk_edit_passes_its_priority_on(clocked):
     workflow(clocked)
     clocked.edit_all(admin.where(task="sync"), priority=5)

@@ -21,7 +21,7 @@ from rota.rules.steps.names import SEEN, SIGNAL, split_name, step_of, tag_of
 
 _MAX_LISTED = 5
 _GATHER = re.compile(r'\{"jobs":(\d{1,10})(\}$|,"task )')
-_GATHER_WITH_HEIRS = re.compile(r'\{"jobs":\d+,"task (?:[^"\\]|\\.)*":1[,}]')
+_GATHER_WITH_HEIRS = re.compile(r'\{"jobs":\d+,"task (?:[^"\\]|\\.)*":1(?:,"field \(priority\)":(-?\d+))?[,}]')
 
 
 @like_dataclass
@@ -172,9 +172,10 @@ def gathered(step: Link) -> int | None:
     return None if found is None else int(found[1])
 
 
-def passes_priority_on(step: Link) -> bool:
-    """Return whether a step is a gather whose jobs have inherited their priority. The beginning of its value is enough."""
-    return _GATHER_WITH_HEIRS.match(step.result or "") is not None
+def inherited_priority(step: Link) -> int | None:
+    """Return the priority that a gather's jobs inherited at their enqueue, if any. The beginning of its value is enough."""
+    found = _GATHER_WITH_HEIRS.match(step.result or "")
+    return None if found is None else int(found[1] or 0)
 
 
 def _fields(step: Link) -> dict[str, int]:
