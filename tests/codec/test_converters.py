@@ -167,7 +167,7 @@ def test_an_argument_and_a_result_are_restored_exactly(annotation: Any, value: A
 
     task.__annotations__["return"] = annotation
     signature = Signature(task)
-    for back in (round_trip(annotation, value), signature.decode_result(signature.encode_result(value))):
+    for back in (round_trip(annotation, value), signature.decode_result(signature.encode_result(value, 10**6))):
         assert (type(back), repr(back)) == (type(value), repr(value))
 
 

@@ -45,7 +45,7 @@ NOON = datetime(2024, 1, 1, 12, tzinfo=UTC)
 )
 def test_a_result_round_trips(function: Any, value: Any) -> None:
     signature = Signature(function)
-    assert signature.decode_result(signature.encode_result(value)) == value
+    assert signature.decode_result(signature.encode_result(value, 10**6)) == value
 
 
 @pytest.mark.parametrize(
@@ -63,7 +63,7 @@ def test_a_result_round_trips(function: Any, value: Any) -> None:
 )
 def test_a_result_that_would_not_round_trip_is_refused(function: Any, value: Any, words: str) -> None:
     with pytest.raises(ArgumentsError, match=words):
-        Signature(function).encode_result(value)
+        Signature(function).encode_result(value, 10**6)
 
 
 @pytest.mark.parametrize("text", ["", "{", '"x"', "[" * 100_000, "\udc80"])

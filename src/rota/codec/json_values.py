@@ -1,7 +1,11 @@
-"""JSON encoding of payload values, and error messages for values that cannot be encoded."""
+"""JSON encoding of payload values within a size limit, and error messages for values that cannot be encoded."""
 
 from __future__ import annotations
 
+import sys
+from collections import deque
+from collections.abc import Iterable, Mapping
+from contextvars import ContextVar
 from datetime import date, timedelta
 from pathlib import PurePath
 from typing import Any
@@ -10,10 +14,15 @@ import msgspec
 
 from rota.codec.converters.pydantic import pydantic_converter
 from rota.codec.dates import unfaked
-from rota.codec.registry import registration_of
+from rota.codec.registry import REGISTERED, registration_of
 from rota.codec.subclasses import as_builtin
-from rota.codec.values import brief, children, describe_type, is_model
+from rota.codec.values import brief, children, describe_type, fields_of, is_model
 from rota.errors import ArgumentsError, PayloadTooLarge
+
+SIZE_LIMIT = ContextVar("rota_size_limit", default=sys.maxsize)
+"""The limit of the value that is being encoded, for the converters of its parts."""
+SCALARS = frozenset({str, int, float, bool, type(None)})
+_COLLECTIONS = (list, tuple, set, frozenset, deque)
 
 
 def decode_hook(kind: type, value: object) -> object:
@@ -30,14 +39,13 @@ def decode_hook(kind: type, value: object) -> object:
 def check_size(payload: bytes, limit: int, subject: str) -> None:
     """Raise `PayloadTooLarge` if the payload is larger than `limit` bytes."""
     if len(payload) > limit:
-        raise PayloadTooLarge(
-            f"{subject} is {len(payload):,} bytes and the limit is {limit:,}: "
-            "store the data elsewhere and keep a reference to it (an id, a key, a path), or raise max_payload"
-        )
+        raise _too_large(subject, f"{len(payload):,}", limit)
 
 
 def encoding_error(value: object, path: str, error: BaseException) -> ArgumentsError:
     """Explain why `encode_json` raised `error` for the value at `path`, naming the part that cannot be encoded."""
+    if isinstance(error, PayloadTooLarge):
+        return error
     try:
         path, part, error = _find_unencodable(value, path, error)
     except RecursionError as deep:
@@ -61,6 +69,7 @@ def encode_hook(value: object) -> object:
     if registration := registration_of(value):
         return registration.encode(value)
     if is_model(type(value)):
+        check_repeats(value, SIZE_LIMIT.get(), type(value).__name__)
         return pydantic_converter(type(value)).encode(value, type(value).__name__)
     raise NotSerializable(f"{type(value).__qualname__} is not JSON serializable")
 
@@ -71,6 +80,89 @@ class NotSerializable(TypeError):
 
 encode_json = msgspec.json.Encoder(enc_hook=encode_hook).encode
 """Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
+_encode_into = msgspec.json.Encoder(enc_hook=encode_hook).encode_into
+_last_size = 0
+"""Values of a similar size follow each other, and a buffer that is too small costs another pass."""
+
+
+def encode_bounded(value: object, limit: int, subject: str) -> bytes:
+    """Like `encode_json`, but give up with `PayloadTooLarge` at twice the limit. `check_size` names any smaller size."""
+    global _last_size
+    size = min(_last_size + _last_size // 4, 2 * limit) + 256
+    token = SIZE_LIMIT.set(limit)
+    try:
+        while True:
+            buffer = bytearray(size)
+            try:
+                with memoryview(buffer):  # it keeps the encoder from growing the buffer
+                    _encode_into(value, buffer)
+                _last_size = len(buffer)
+                return bytes(buffer)
+            except BufferError:
+                if size >= 2 * limit:
+                    raise _too_large(subject, f"over {limit:,}", limit) from None
+            size = min(8 * size, 2 * limit)
+    finally:
+        SIZE_LIMIT.reset(token)
+
+
+def check_repeats(value: object, limit: int, subject: str) -> None:
+    """Raise `PayloadTooLarge` if the repetitions in a value alone exceed the limit, as YAML's aliases can.
+
+    Call it before code that walks the value in Python or Pydantic, which no buffer stops. Each part is read once.
+    """
+    repeats: list[int] = []
+    try:
+        _least_size(value, {}, repeats)
+    except Exception:  # noqa: BLE001  # the encoder reports a value that is too deep, or whose own code raises
+        return
+    if sum(repeats) > limit:
+        raise _too_large(subject, f"over {limit:,}", limit)
+
+
+def _least_size(value: Any, known: dict[int, tuple[int, object]], repeats: list[int]) -> int:
+    """Return a lower bound of the value's bytes in JSON, and add the size of each part that is `known` to `repeats`."""
+    key = id(value)
+    if key in known:
+        repeats.append(known[key][0])
+        return repeats[-1]
+    known[key] = 0, value  # it may contain itself, and it keeps its id from being used again
+    size = 1
+    for part in value if type(value) is list else _parts(value):
+        if type(part) is str:
+            size += len(part) + 2
+        elif type(part) in SCALARS:
+            size += 2
+        else:
+            size += _least_size(part, known, repeats) + 1
+    known[key] = size, value
+    return size
+
+
+def _parts(value: Any) -> Iterable[Any]:
+    """Return the parts that are certain to be stored."""
+    if type(value) is dict:
+        return *value, *value.values()
+    if REGISTERED and registration_of(value):
+        return ()
+    if is_model(type(value)):  # it omits a field that was left at its default
+        given = value.__pydantic_fields_set__
+        if len(given) == len(value.__dict__) and not value.__pydantic_extra__:
+            return value.__dict__.values()  # type: ignore[no-any-return]
+        fields = value.__dict__ | (value.__pydantic_extra__ or {})
+        return [part for name, part in fields.items() if name in given or (type(part) in (list, dict) and part)]
+    if isinstance(value, _COLLECTIONS):
+        return value
+    if isinstance(value, Mapping):
+        return *value, *value.values()
+    return [getattr(value, name, None) for name in fields_of(type(value))]
+
+
+def _too_large(subject: str, size: str, limit: int) -> PayloadTooLarge:
+    return PayloadTooLarge(
+        f"{subject} is {size} bytes and the limit is {limit:,}: "
+        "store the data elsewhere and keep a reference to it (an id, a key, a path), or raise max_payload"
+    )
 
 
 def _find_unencodable(value: object, path: str, error: BaseException) -> tuple[str, object, BaseException]:
@@ -104,5 +196,5 @@ def _reason(value: Any, error: BaseException) -> str:
     return f"{type(error).__name__}: {brief(str(error))}"
 
 
-_SELF_EXPLANATORY = (msgspec.MsgspecError, NotSerializable, UnicodeEncodeError, RecursionError)
+_SELF_EXPLANATORY = (msgspec.MsgspecError, NotSerializable, PayloadTooLarge, UnicodeEncodeError, RecursionError)
 """Errors whose traceback adds nothing to their message."""

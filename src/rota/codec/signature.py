@@ -6,6 +6,7 @@ import logging
 import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import suppress
+from functools import partial
 from inspect import Parameter
 from typing import TYPE_CHECKING, Any
 
@@ -18,7 +19,16 @@ from rota._utils.lazy_modules import LazyModule
 from rota.codec.converters.arrays import arrays_as_lists
 from rota.codec.converters.base import ANY, Native, to_raw
 from rota.codec.converters.converter import Converter
-from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
+from rota.codec.json_values import (
+    SCALARS,
+    SIZE_LIMIT,
+    check_repeats,
+    check_size,
+    encode_bounded,
+    encode_json,
+    encoding_error,
+    user_cause,
+)
 from rota.codec.mismatch import describe_mismatch, is_stored_as_text
 from rota.codec.pending import Pending, slots_of, split_payload
 from rota.codec.roundtrip import EXACT_TYPES, check_finite, find_loss, roundtrip_error
@@ -36,7 +46,7 @@ from rota.codec.schema import (
     schema_of,
     signature_of,
 )
-from rota.errors import ArgumentsError, ConfigError
+from rota.errors import ArgumentsError, ConfigError, PayloadTooLarge
 
 if TYPE_CHECKING:
     from rota.codec import shapes
@@ -110,11 +120,8 @@ class Signature:
         if filled is None:  # build the error outside the except block, so that the TypeError is not chained
             return self._encode_bound(schema, self._bind(schema, args, kwargs), limit)
         if schema.converters:
-            self._dump_converted(schema, filled)
-        payload = self._encode_struct(schema, filled)
-        check_size(payload, limit, f"the payload of {self._name}")
-        self._verify(schema, filled, payload)
-        return payload.decode()
+            self._dump_converted(schema, filled, limit)
+        return self._encode_struct(schema, filled, limit).decode()
 
     def decode(self, text: str) -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Decode a payload into positional and keyword arguments.
@@ -145,11 +152,11 @@ class Signature:
         return call
 
     def encode_each(
-        self, args: Sequence[Any], kwargs: Mapping[str, Any]
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], limit: int
     ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
         """Encode each argument that is not `Pending` to `Raw` JSON. Also return the names of the pending parameters."""
         schema = self._schema or self._resolve()
-        return self._convert_each(schema, self._bind(schema, tuple(args), kwargs), _dump, _UNPACK)
+        return self._convert_each(schema, self._bind(schema, tuple(args), kwargs), partial(_dump, limit=limit), _UNPACK)
 
     def validate(self, text: str, stored: str = "{}") -> tuple[tuple[Any, ...], dict[str, Any]]:
         """Decode a payload that a person or an HTTP client has written. Unlike `decode`, also raise for an unknown field.
@@ -246,20 +253,21 @@ class Signature:
         """Return whether the function is annotated to return `None`."""
         return signature_of(self._function, self._name).return_annotation in (None, "None", type(None))
 
-    def encode_result(self, value: object) -> str:
-        """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip.
+    def encode_result(self, value: object, limit: int) -> str:
+        """Encode a return value. Raises `ArgumentsError` if it would not survive the round trip, or is far over `limit`.
 
         In a task's result, an array that is not annotated as one becomes a list. A step's value would return to the task.
         """
         converter = self._result or self._result_or_plain()
         path = f"{self._name}: the result"
         try:
-            return bytes(_dump(converter, value, path)).decode()
+            return bytes(_dump(converter, value, path, limit)).decode()
         except ArgumentsError:
             if not self._keep_result or "numpy" not in sys.modules:
                 raise
             with suppress(ArgumentsError, RecursionError):
-                return bytes(_dump(converter, arrays_as_lists(value), path)).decode()
+                check_repeats(value, limit, path)
+                return bytes(_dump(converter, arrays_as_lists(value), path, limit)).decode()
             raise
 
     def decode_result(self, text: str) -> Any:
@@ -317,14 +325,12 @@ class Signature:
         if schema.unfilled and (missing := schema.unfilled - arguments.keys()):
             raise self._unfilled(min(missing))
         for name in filter(arguments.__contains__, schema.converters):
-            raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}")
+            raw = _dump(schema.converters[name], arguments[name], f"{self._name}: {name}", limit)
             unpack = _UNPACK.get(schema.signature.parameters[name].kind)
             arguments[name] = raw if unpack is None else unpack.decode(raw)
         fields = dict(zip(schema.names, schema.struct.__struct_fields__, strict=True))
         filled = schema.struct(**{fields[name]: value for name, value in arguments.items()})
-        payload = self._encode_struct(schema, filled)
-        check_size(payload, limit, f"the payload of {self._name}")
-        self._verify(schema, filled, payload)
+        self._encode_struct(schema, filled, limit)
         args, kwargs = self._split(schema, arguments)
         payload = encode_json({"*": args, **kwargs} if args else kwargs)
         check_size(payload, limit, f"the payload of {self._name}")
@@ -385,10 +391,10 @@ class Signature:
             arguments[name] = tuple(items.values()) if kind is VARARGS else items
         return *self._split(schema, arguments), frozenset(pending)
 
-    def _dump_converted(self, schema: ArgumentSchema, filled: msgspec.Struct) -> None:
+    def _dump_converted(self, schema: ArgumentSchema, filled: msgspec.Struct, limit: int) -> None:
         for name, converter in schema.converters.items():
             if (value := getattr(filled, name)) is not UNSET:
-                setattr(filled, name, _dump(converter, value, f"{self._name}: {name}"))
+                setattr(filled, name, _dump(converter, value, f"{self._name}: {name}", limit))
             elif name in schema.unfilled:
                 raise self._unfilled(name)
 
@@ -420,9 +426,16 @@ class Signature:
         """Return the name of the `**kwargs` parameter, or an empty string."""
         return next((name for name, parameter in schema.signature.parameters.items() if parameter.kind is VARKW), "")
 
-    def _encode_struct(self, schema: ArgumentSchema, filled: msgspec.Struct) -> bytes:
+    def _encode_struct(self, schema: ArgumentSchema, filled: msgspec.Struct, limit: int) -> bytes:
+        """Return the payload, after checking its size and its round trip."""
+        given = astuple(filled)
+        kinds = tuple(map(type, given))
+        is_exact = kinds == schema.exact_types
+        subject = f"the payload of {self._name}"
         try:
-            return encode_json(filled)
+            payload = encode_json(filled) if is_exact or _FLAT.issuperset(kinds) else encode_bounded(filled, limit, subject)
+        except PayloadTooLarge:
+            raise
         except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
             for name, value in _arguments(schema, filled):
                 try:
@@ -430,13 +443,15 @@ class Signature:
                 except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything
                     raise encoding_error(value, f"{self._name}: {name}", inner) from user_cause(inner)
             raise ArgumentsError(f"{self._name}: the arguments cannot be stored: {error}") from user_cause(error)
+        check_size(payload, limit, subject)
+        if not is_exact or len(payload) > _SAFE_LENGTH:  # otherwise the types guarantee a match
+            self._verify(schema, filled, payload, given, kinds)
+        return payload
 
-    def _verify(self, schema: ArgumentSchema, filled: msgspec.Struct, payload: bytes) -> None:
-        """Decode the payload and compare, unless the types guarantee a match: the worker must see what the caller passed."""
-        given = astuple(filled)
-        kinds = tuple(map(type, given))
-        if kinds == schema.exact_types and len(payload) <= _SAFE_LENGTH:
-            return
+    def _verify(
+        self, schema: ArgumentSchema, filled: msgspec.Struct, payload: bytes, given: tuple[Any, ...], kinds: tuple[type, ...]
+    ) -> None:
+        """Decode the payload and compare it with the `given` values of these `kinds`: the worker must see what was passed."""
         try:
             decoded = schema.decoder.decode(payload)
             decode_error = None
@@ -466,11 +481,17 @@ class Signature:
         return ArgumentsError(f"{self._name}: {mismatch}; pass a value of the annotated type")
 
 
-def _dump(converter: Converter, value: object, path: str) -> Raw:
+def _dump(converter: Converter, value: object, path: str, limit: int) -> Raw:
+    # Only a converter that hands the whole value to msgspec is bounded by itself.
+    if type(value) not in SCALARS and type(converter) is not Native and getattr(converter, "whole", None) is None:
+        check_repeats(value, limit, path)
+    token = SIZE_LIMIT.set(limit)
     try:
         return to_raw(converter.dump(value, path), path)
     except RecursionError:
         raise ArgumentsError(f"{path} is nested too deeply or contains itself: pass flatter data") from None
+    finally:
+        SIZE_LIMIT.reset(token)
 
 
 def _load(converter: Converter, text: bytes | Raw, path: str) -> Any:
@@ -488,6 +509,8 @@ def _arguments(schema: ArgumentSchema, filled: msgspec.Struct) -> Iterator[tuple
     return zip(schema.names, astuple(filled), strict=True)
 
 
+_FLAT = EXACT_TYPES | {Raw}
+"""Types without parts, which cannot expand."""
 _RAW = Decoder(dict[str, Raw])
 _RAW_LIST = Decoder(list[Raw])
 _UNPACK: dict[object, Decoder[Any]] = {VARARGS: _RAW_LIST, VARKW: _RAW}

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING, Any
 import msgspec
 
 from rota._utils.lazy_modules import LazyModule
-from rota.codec.json_values import check_size, encode_json, encoding_error, user_cause
+from rota.codec.json_values import check_repeats, check_size, encode_bounded, encoding_error, user_cause
 from rota.codec.registry import REGISTERED, registration_of
 from rota.codec.roundtrip import check_finite
 from rota.codec.typed_json import check_typed
-from rota.errors import ArgumentsError
+from rota.errors import ArgumentsError, PayloadTooLarge
 
 if TYPE_CHECKING:
     from rota.codec import orm_rows
@@ -33,11 +33,13 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
         raise ArgumentsError("the argument name '*' is reserved for positional arguments: rename it")
     call = {"*": args, **kwargs} if args else kwargs
     try:
-        payload = encode_json(_apply_registrations(call) if REGISTERED else call)
+        payload = _encode(call, limit, "the payload of this job")
+    except PayloadTooLarge:
+        raise
     except Exception as error:  # noqa: BLE001  # a value's own code may raise anything
         for path, value in _labelled(args, kwargs):
             try:
-                encode_json(_apply_registrations(value))
+                _encode(value, limit, path)
             except Exception as inner:  # noqa: BLE001  # a value's own code may raise anything
                 raise encoding_error(value, path, inner) from user_cause(inner)
         raise ArgumentsError(f"the arguments cannot be stored: {error}") from user_cause(error)
@@ -55,7 +57,7 @@ def encode_untyped(args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int)
 def encode_value(value: object, path: str, limit: int) -> str:
     """Encode one value in the same way. `path` names it in errors."""
     try:
-        payload = encode_json(_apply_registrations(value) if REGISTERED else value)
+        payload = _encode(value, limit, path)
     except Exception as error:  # noqa: BLE001  # a value's own code may raise anything
         raise encoding_error(value, path, error) from user_cause(error)
     check_size(payload, limit, path)
@@ -75,6 +77,13 @@ def raw_json(text: str) -> msgspec.Raw:
     except (msgspec.DecodeError, UnicodeEncodeError, RecursionError) as error:
         raise ArgumentsError(f'the value is not JSON ({error}): a string needs double quotes, as in "yes"') from None
     return msgspec.Raw(text.strip().encode())
+
+
+def _encode(value: object, limit: int, subject: str) -> bytes:
+    if REGISTERED:
+        check_repeats(value, limit, subject)
+        value = _apply_registrations(value)
+    return encode_bounded(value, limit, subject)
 
 
 def _apply_registrations(value: object) -> object:

@@ -116,7 +116,7 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
         return bound if isinstance(self.app, ProjectApp) else bound.using(connection=open_transaction(self.config))
 
     def _call(self, task: Any, args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
-        call = json_call(args, kwargs)
+        call = json_call(args, kwargs, self.app.max_payload)
         self._state.executor(task.module_path).check_call(*call)
         return call
 
@@ -139,7 +139,7 @@ class RotaBackend(BaseTaskBackend):  # type: ignore[misc]
     def save_schedule(self, task: Any, when: str | Timing, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
         """Store a schedule; see `RotaTask.save_schedule`."""
         bound = self._in_transaction(task)
-        plain_args, plain_kwargs = json_call(args, kwargs)
+        plain_args, plain_kwargs = json_call(args, kwargs, self.app.max_payload)
         timing = self._timing(bound, when, args, kwargs)
         if self.config.schedules.get(timing.name, {}).get("task") == task.module_path:
             raise ConfigError(f"{self.config.where('schedules', timing.name)} declares this schedule: use another name")

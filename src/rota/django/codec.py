@@ -10,6 +10,7 @@ import msgspec
 
 from rota._utils.signatures import read_signature
 from rota.codec import Signature, encode_untyped
+from rota.codec.json_values import check_repeats
 from rota.codec.pending import Pending, readable_payload
 from rota.django.framework import normalize_json
 from rota.django.parameters import Parameters
@@ -23,11 +24,12 @@ _REMEDY = (
 _decode_object = msgspec.json.Decoder(dict[str, Any]).decode
 
 
-def json_value(value: object) -> Any:
+def json_value(value: object, limit: int) -> Any:
     """Return the value as it is after a JSON round trip: sequences are lists, and keys and enum members are plain.
 
-    Raises `TypeError` or `ValueError` if JSON cannot hold it.
+    Raises `TypeError` or `ValueError` if JSON cannot hold it, and `PayloadTooLarge` if it expands beyond `limit`.
     """
+    check_repeats(value, limit, "the value")
     try:
         normalized = normalize_json(value)
     except TypeError as error:
@@ -38,12 +40,12 @@ def json_value(value: object) -> Any:
         raise TypeError(f"Unsupported value: {error}") from None
 
 
-def json_call(args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
+def json_call(args: Sequence[Any], kwargs: Mapping[str, Any], limit: int) -> tuple[list[Any], dict[str, Any]]:
     """Like `json_value`, for the arguments of a call. The output of another job stays as it is."""
     if not any(isinstance(each, Pending) for each in (*args, *kwargs.values())):
-        plain_args, plain_kwargs = json_value([args, kwargs])
+        plain_args, plain_kwargs = json_value([args, kwargs], limit)
         return plain_args, plain_kwargs
-    return _each(args, kwargs, json_value)
+    return _each(args, kwargs, lambda value: json_value(value, limit))
 
 
 def shown_call(args: Sequence[Any], kwargs: Mapping[str, Any]) -> tuple[list[Any], dict[str, Any]]:
@@ -87,7 +89,7 @@ class JsonSignature(Signature):
         """Accept any annotations."""
 
     def encode(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
-        plain_args, plain_kwargs = json_value([args, kwargs])
+        plain_args, plain_kwargs = json_value([args, kwargs], limit)
         return encode_untyped(plain_args, plain_kwargs, limit)
 
     def encode_continuation(self, args: tuple[Any, ...], kwargs: Mapping[str, Any], limit: int) -> str:
@@ -100,10 +102,10 @@ class JsonSignature(Signature):
         return self.encode(args, kwargs, limit)
 
     def encode_each(
-        self, args: Sequence[Any], kwargs: Mapping[str, Any]
+        self, args: Sequence[Any], kwargs: Mapping[str, Any], limit: int
     ) -> tuple[tuple[Any, ...], dict[str, Any], frozenset[str]]:
         given = (*zip(self._names.positional, args, strict=False), *kwargs.items())
-        raw_args, raw_kwargs = _each(args, kwargs, lambda value: msgspec.Raw(msgspec.json.encode(json_value(value))))
+        raw_args, raw_kwargs = _each(args, kwargs, lambda value: msgspec.Raw(msgspec.json.encode(json_value(value, limit))))
         return tuple(raw_args), raw_kwargs, frozenset(name for name, value in given if isinstance(value, Pending))
 
     def has_parameter(self, name: str) -> bool:
@@ -135,8 +137,8 @@ class JsonSignature(Signature):
         bound.apply_defaults()
         return bound.arguments
 
-    def encode_result(self, value: object) -> str:
-        return "null" if value is None else msgspec.json.encode(json_value(value)).decode()
+    def encode_result(self, value: object, limit: int) -> str:
+        return "null" if value is None else msgspec.json.encode(json_value(value, limit)).decode()
 
     def decode_result(self, text: str) -> Any:
         return msgspec.json.decode(text)

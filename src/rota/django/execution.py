@@ -134,7 +134,7 @@ class Executor:
         """Return the value, or raise if it cannot be stored: in Django that fails the task."""
         if value is not None and not inspect.isawaitable(value):  # the worker reports a missing `await`
             try:
-                text = self.rota_task.signature.encode_result(value)
+                text = self.rota_task.signature.encode_result(value, self.app.max_payload)
                 check_size(text.encode(), self.app.max_payload, f"the result of {self.rota_task.name}")
             except Exception as error:
                 setattr(error, _NO_RETRY, True)

@@ -9,7 +9,7 @@ from typing import Any
 
 import msgspec
 
-from rota.codec.json_values import check_size, encode_json, encoding_error
+from rota.codec.json_values import check_size, encode_bounded, encode_json, encoding_error
 from rota.codec.roundtrip import find_loss, has_subclass
 from rota.codec.values import brief
 from rota.errors import ArgumentsError, ConfigError
@@ -59,7 +59,7 @@ class ContextPropagator:
         if THREADS_INHERIT and (job := finished_job()) is not None:
             _check_not_inherited(values, job)
         try:
-            text = encode_json(values)
+            text = encode_bounded(values, limit, "the propagated context")
             if _fails_round_trip(values, text):
                 raise _round_trip_error(values)
         except ArgumentsError:

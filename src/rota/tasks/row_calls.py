@@ -16,7 +16,7 @@ from rota.codec.cells.objects import is_missing
 from rota.codec.cells.row_fields import Field, Record, field_named, parameter_field, record_of
 from rota.codec.cells.values import OMIT, CellType, Spelling
 from rota.codec.values import brief, is_model
-from rota.errors import ArgumentsError
+from rota.errors import ArgumentsError, PayloadTooLarge
 from rota.model import NewJob
 from rota.tasks.dependencies.calls import by_name
 
@@ -80,8 +80,8 @@ class RowCalls:
                     raise
         try:
             return self._job_of(record, cells)
-        except ArgumentsError:
-            if record:
+        except ArgumentsError as error:
+            if record or isinstance(error, PayloadTooLarge):
                 raise
             for name, column in columns.items():
                 if column != name and (kind := self._cell_type(name, False)):  # the task's error names only the parameter

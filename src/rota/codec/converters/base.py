@@ -11,7 +11,7 @@ from msgspec.json import Decoder
 
 from rota.codec.converters.annotations import members_of, name_of, unwrap
 from rota.codec.converters.converter import Converter, check_instance
-from rota.codec.json_values import decode_hook, encode_json, encoding_error, user_cause
+from rota.codec.json_values import SCALARS, SIZE_LIMIT, decode_hook, encode_bounded, encode_json, encoding_error, user_cause
 from rota.codec.mismatch import describe_mismatch, is_stored_as_text
 from rota.codec.registry import Registration
 from rota.codec.roundtrip import check_finite, find_loss, roundtrip_error
@@ -183,7 +183,9 @@ ANY = Native(Any)
 def to_raw(value: object, path: str) -> Raw:
     """Encode a value, or what a converter's `dump` returned. Raises `ArgumentsError`."""
     try:
-        return value if isinstance(value, Raw) else Raw(encode_json(value))
+        if type(value) in SCALARS:
+            return Raw(encode_json(value))
+        return value if isinstance(value, Raw) else Raw(encode_bounded(value, SIZE_LIMIT.get(), path))
     except Exception as error:  # noqa: BLE001  # a type's own code may raise anything
         raise encoding_error(value, path, error) from user_cause(error)
 

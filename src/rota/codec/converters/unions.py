@@ -11,7 +11,7 @@ from rota.codec.converters.base import ANY, Unsupported, to_raw
 from rota.codec.converters.containers import RAW_OBJECT, read_items
 from rota.codec.converters.converter import Converter, wrong_type
 from rota.codec.values import brief
-from rota.errors import ArgumentsError
+from rota.errors import ArgumentsError, PayloadTooLarge
 
 if TYPE_CHECKING:
     from rota.codec.json_schema import Schema, Schemas
@@ -54,6 +54,8 @@ class Union(Converter):
         for member in instance_of + [member for member in self.members if member not in instance_of]:
             try:
                 raw = to_raw(member.converter.dump(value, path), path)
+            except PayloadTooLarge:
+                raise
             except ArgumentsError as error:
                 errors.append(error)
             else:

@@ -48,7 +48,7 @@ def job_with_outputs(
     if signature is None:
         args, kwargs = _encode_untyped(args, kwargs, found, client.max_payload)
     else:
-        args, kwargs, pending = signature.encode_each(args, kwargs)
+        args, kwargs, pending = signature.encode_each(args, kwargs, client.max_payload)
         _check_limit_keys(task, limits, pending, is_item)
     slots, links = link_outputs(outputs_in(args, kwargs))
     text = encode_pending(args, kwargs, slots, client.max_payload)

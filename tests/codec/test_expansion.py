@@ -1,0 +1,76 @@
+"""A value that repeats its parts is refused before it has expanded."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+import pydantic
+import pytest
+
+from rota import PayloadTooLarge, Rota, current_job
+from rota.codec import Signature, encode_untyped
+from rota.codec.registry import REGISTERED, Registration
+
+LIMIT = 1_000
+STOPPED_EARLY = "is over 1,000 bytes"
+"""A value that was encoded whole is reported with its exact size."""
+
+
+class Document(pydantic.BaseModel):
+    content: Any
+
+
+@dataclass
+class Tree:
+    branches: "list[Tree]"
+    label: Path | str = ""
+
+
+def doubled(wrap: Any = list) -> Any:
+    """It is small enough to expand without harm if the check is broken."""
+    value = wrap([])
+    for _ in range(12):
+        value = wrap([value, value])
+    return value
+
+
+def taking(kind: Any) -> Signature:
+    def load(document): ...
+
+    load.__annotations__ = {"document": kind}
+    return Signature(load)
+
+
+@pytest.mark.parametrize(
+    ("kind", "make"),
+    [
+        (Any, doubled),
+        (Iterable[Any] | Path | str, lambda: iter(doubled())),
+        (Document, lambda: Document(content=doubled())),
+        (Tree, lambda: doubled(Tree)),
+    ],
+    ids=["plain", "iterator in a union", "model", "recursive type"],
+)
+def test_an_argument_is_refused_before_it_expands(kind: Any, make: Any) -> None:
+    with pytest.raises(PayloadTooLarge, match=STOPPED_EARLY):
+        taking(kind).encode((make(),), {}, LIMIT)
+
+
+def test_an_argument_of_a_named_task_is_refused_before_it_expands() -> None:
+    with pytest.raises(PayloadTooLarge, match=f"this job {STOPPED_EARLY}"):
+        encode_untyped((doubled(),), {}, LIMIT)
+
+
+def test_a_result_and_a_steps_value_are_refused_before_they_expand() -> None:
+    with Rota("memory://", max_payload=LIMIT) as app:
+        returning = app.task(lambda: doubled(), name="returning", keep_result=True).enqueue()
+        saving = app.task(lambda: current_job().step("load", lambda: doubled()), name="saving").enqueue()
+        app.drain()
+        assert [STOPPED_EARLY in job.refresh().row.reason for job in (returning, saving)] == [True, True]
+
+
+def test_the_parts_of_a_registered_type_do_not_count(monkeypatch: pytest.MonkeyPatch) -> None:
+    tree = doubled(Tree)
+    monkeypatch.setitem(REGISTERED, Tree, Registration(lambda _: "oak", lambda _: tree))
+    assert taking(list[Tree]).encode(([tree, tree],), {}, LIMIT) == '{"document":["oak","oak"]}'
