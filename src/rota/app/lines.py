@@ -1,99 +1,124 @@
-"""Lines in which coroutines wait, without a thread or a connection, for a lock of someone's open transaction."""
+"""Lines in which coroutines wait for their turn at a lock, without a thread or a connection."""
 
 from __future__ import annotations
 
+import asyncio
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Hashable
-from itertools import islice
-from typing import TYPE_CHECKING, TypeVar
+from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from contextlib import contextmanager
+from typing import Any, TypeVar
 
 from rota._utils.clock import monotonic
+from rota.errors import StoreUnavailable
 from rota.stores.base.row_locks import Locked, Try, retry_delay
-
-if TYPE_CHECKING:
-    from asyncio import AbstractEventLoop, Event
 
 T = TypeVar("T")
 
-_TOGETHER = 8
-"""How many calls follow one that got the lock. One at a time, each could find another writer's transaction before it."""
+_Name = tuple[asyncio.AbstractEventLoop, Hashable]
 
 
 class _Line:
     """The unfinished calls of one event loop that need the same lock."""
 
     def __init__(self) -> None:
-        self.turns: OrderedDict[Event, None] = OrderedDict()
-        """An event for each call, in the order of arrival. It is set while the call may try."""
-        self.is_blocked = False
-        """Whether a call has raised `Locked`, so that new calls wait for their turn."""
-        self.locked_since: float | None = None
+        self.turns: OrderedDict[asyncio.Event, None] = OrderedDict()
+        """The event that wakes each call, in the order of arrival."""
+        self._locked_since: float | None = None
         """When a call first raised `Locked`, if none has succeeded since."""
+        self._failures: list[tuple[float, StoreUnavailable]] = []
+        """The latest two calls that found the store unavailable, if none has succeeded since."""
 
-    def let_try(self, count: int) -> None:
-        for turn in islice(self.turns, count):
-            turn.set()
+    async def wait_until_first(self, turn: asyncio.Event) -> None:
+        while turn is not next(iter(self.turns)):
+            turn.clear()
+            await turn.wait()
 
-    async def call(self, turn: Event, attempt: Callable[[Try], Awaitable[T]]) -> T:
-        import asyncio
-
-        arrived = monotonic()
+    async def poll(self, attempt: Callable[[Try], Awaitable[T]], arrived: float) -> T:
+        """Repeat `attempt` while it raises `Locked`, for as long as the database's settings allow waiting."""
+        # The timeouts of a hung server must not add up, and one lost connection must not fail a whole line.
+        if len(self._failures) == 2 and arrived < self._failures[0][0]:
+            raise self._failures[1][1]
         polls_since: float | None = None
         while True:
-            await turn.wait()
-            began = None if self.locked_since is None else max(arrived, self.locked_since)
+            began = None if self._locked_since is None else max(arrived, self._locked_since)
             try:
                 result = await attempt(Try(began, again=polls_since is not None))
             except Locked as locked:
                 now = monotonic()
                 if began is not None and locked.timeout is not None and now - began >= locked.timeout:
                     raise
-                self.is_blocked = True
-                if self.locked_since is None:
-                    self.locked_since = now
-                if turn is next(iter(self.turns)):
-                    if polls_since is None:
-                        polls_since = now
-                    await asyncio.sleep(retry_delay(now - polls_since))
-                else:
-                    turn.clear()
+                if self._locked_since is None:
+                    self._locked_since = now
+                if polls_since is None:
+                    polls_since = now
+                await asyncio.sleep(retry_delay(now - polls_since))
+            except StoreUnavailable as error:
+                self._failures = [*self._failures[-1:], (monotonic(), error)]
+                raise
             else:
-                self.locked_since = None
+                self._locked_since = None
+                self._failures = []
                 return result
 
 
 class Lines:
-    """Calls run concurrently until one raises `Locked`. Then only the first call of that line polls, and the others wait."""
+    """Makes the calls of each line one at a time, in the order of their arrival. A cancelled call leaves its lines."""
 
     def __init__(self) -> None:
-        self._lines: dict[tuple[AbstractEventLoop, Hashable], _Line] = {}
+        self._lines: dict[_Name, _Line] = {}
+        self._submitted: dict[_Name, set[asyncio.Future[Any]]] = {}
+        """The unfinished calls of `submit`."""
 
-    async def run(self, name: Hashable, attempt: Callable[[Try], Awaitable[T]]) -> T:
-        """Repeat `attempt` while it raises `Locked`, for as long as the database's settings allow waiting."""
-        import asyncio
-
+    async def run(self, names: Sequence[Hashable], attempt: Callable[[Try], Awaitable[T]]) -> T:
+        """Poll with `attempt` once the earlier calls of all these lines have ended. The first name stands for all its locks."""
+        arrived = monotonic()
         loop = asyncio.get_running_loop()
-        line = self._lines.setdefault((loop, name), _Line())
-        turn = asyncio.Event()
-        if not line.is_blocked:
-            turn.set()
-        line.turns[turn] = None
+        with self._joined(names) as (turn, lines):
+            for name, line in lines.items():
+                await line.wait_until_first(turn)
+                if (loop, name) in self._submitted:
+                    await asyncio.wait(self._submitted[loop, name])
+            return await lines[names[0]].poll(attempt, arrived)
+
+    async def submit(self, name: Hashable, start: Callable[[], Awaitable[T]]) -> T:
+        """Start a call in its turn. The next call of `submit` need not wait for its end, so `start` must keep their order."""
+        key = asyncio.get_running_loop(), name
+        if key in self._lines:
+            with self._joined([name]) as (turn, lines):
+                await lines[name].wait_until_first(turn)
+        future = asyncio.ensure_future(start())
+        submitted = self._submitted.setdefault(key, set())
+        submitted.add(future)
         try:
-            return await line.call(turn, attempt)
+            return await future
         finally:
-            del line.turns[turn]
-            if not line.turns:
-                del self._lines[loop, name]
-            elif not loop.is_closed():  # the garbage collector also ends the calls of a closed loop
-                line.let_try(_TOGETHER if line.locked_since is None else 1)
+            submitted.remove(future)
+            if not submitted:
+                del self._submitted[key]
 
     async def drain(self) -> None:
-        """Wait until this event loop's present calls have ended."""
-        import asyncio
-
+        """Wait until this event loop's present calls have left their lines."""
         loop = asyncio.get_running_loop()
         for (its_loop, _), line in list(self._lines.items()):
             if its_loop is loop:
                 turns = set(line.turns)
                 while not turns.isdisjoint(line.turns):  # noqa: ASYNC110
                     await asyncio.sleep(retry_delay(0))
+
+    @contextmanager
+    def _joined(self, names: Sequence[Hashable]) -> Iterator[tuple[asyncio.Event, dict[Hashable, _Line]]]:
+        """Join all these lines at once, so that no two calls wait for each other."""
+        loop = asyncio.get_running_loop()
+        turn = asyncio.Event()
+        lines = {name: self._lines.setdefault((loop, name), _Line()) for name in names}
+        for line in lines.values():
+            line.turns[turn] = None
+        try:
+            yield turn, lines
+        finally:
+            for name, line in lines.items():
+                del line.turns[turn]
+                if not line.turns:
+                    del self._lines[loop, name]
+                elif not loop.is_closed():  # the garbage collector also ends the calls of a closed loop
+                    next(iter(line.turns)).set()

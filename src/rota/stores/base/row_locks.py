@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextvars import ContextVar
 from typing import Protocol
 
@@ -59,6 +59,22 @@ class Try(Struct, frozen=True):
 
 current_try: ContextVar[Try | None] = ContextVar("rota_try", default=None)
 """While this is set, an operation raises `Locked` instead of polling for a lock, so that it keeps no thread."""
+
+BRIEF_WAIT = 0.2
+"""Seconds within which Rota's own transactions end. A write that waits longer for a lock counts as blocked."""
+
+is_cancelled: ContextVar[Callable[[], bool] | None] = ContextVar("rota_is_cancelled", default=None)
+"""Returns whether the coroutine for which this thread writes has been cancelled."""
+
+
+class Withdrawn(Exception):
+    """A write was cancelled while it was blocked. Nothing was changed."""
+
+
+def check_not_withdrawn() -> None:
+    """Raise `Withdrawn` if the caller has been cancelled. A store calls this before a blocked write takes effect."""
+    if (check := is_cancelled.get()) is not None and check():
+        raise Withdrawn
 
 
 class LockedJob(Struct, frozen=True):

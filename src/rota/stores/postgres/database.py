@@ -16,6 +16,7 @@ from rota.model import Inserted, Lost, Migration, NewJob, StoreHealth, TransferL
 from rota.model.batches import group_in
 from rota.stores.base.dialect import Dialect, Params, QueryCall, Row
 from rota.stores.base.key_values import KeyValues
+from rota.stores.base.row_locks import check_not_withdrawn
 from rota.stores.postgres import health, web_api
 from rota.stores.postgres.channel import PostgresChannel
 from rota.stores.postgres.copy import can_copy, copy
@@ -102,6 +103,7 @@ class PostgresDatabase:
         """The pool for `listen_url`, if one is given. It opens the connection of the worker channel."""
         self._auto_migrate = auto_migrate
         self._opened = Once()
+        self._is_withdrawable = False
         self._lock_timeout: Callable[[], str] | None = None
         self._identity: Row | None = None
         self.schema_name = queries.schema
@@ -138,6 +140,12 @@ class PostgresDatabase:
         """
         view = shallow_copy(self)
         view._lock_timeout = timeout
+        return view
+
+    def withdrawable(self) -> PostgresDatabase:
+        """Return a view with the same connections, whose writes commit only if their caller has not been cancelled."""
+        view = shallow_copy(self)
+        view._is_withdrawable = True
         return view
 
     @property
@@ -205,6 +213,8 @@ class PostgresDatabase:
             return session.send(self._ranges.adapt([(query, params)]))[0]
 
     def send(self, calls: Sequence[QueryCall], durable: bool = True) -> list[list[Row]]:
+        if self._is_withdrawable:
+            return self.transaction(lambda run: [run(*call) for call in calls], index_scans=True)
         self._ranges.update_for(calls)
         return self._run_with_retries(lambda session: session.send(self._ranges.adapt(calls), durable), plan_mode="generic")
 
@@ -212,6 +222,9 @@ class PostgresDatabase:
         def attempt(session: Session) -> T:
             tx = Transaction(session, self._ranges.adapt, durable=True)
             result = func(tx)
+            if self._is_withdrawable:
+                tx.send([])  # a queued command may wait for the lock too
+                check_not_withdrawn()
             tx.commit()
             return result
 
@@ -408,7 +421,10 @@ class PostgresDatabase:
             session.run("notify_enqueued", {})
             if by_key:
                 results = restore_order(list(jobs), by_key, results)
-            return linker.link(session.run, results)
+            results = linker.link(session.run, results)
+            if self._is_withdrawable:
+                check_not_withdrawn()
+            return results
 
     def _run_with_retries(self, func: Callable[[Session], T], tries: int = _MAX_TRIES, plan_mode: PlanMode = "custom") -> T:
         """Run a transaction, and retry it after an error that leaves nothing changed and is likely to pass at once.

@@ -19,6 +19,7 @@ from rota._utils.clock import monotonic
 from rota.errors import RotaError, SchemaMismatch, StoreError, StoreUnavailable
 from rota.model import Migration, StoreWarning
 from rota.stores.base.dialect import Params, Row
+from rota.stores.base.row_locks import BRIEF_WAIT, check_not_withdrawn
 from rota.stores.shared.errors import ErrorTranslator
 from rota.stores.shared.lifecycle import at_exit
 from rota.stores.sql import migrate as sql_migrate
@@ -481,7 +482,8 @@ class FileEngine:
         SQLite's own busy handler backs off to 100 ms, so new writers would overtake waiting ones. In this loop all writers
         retry at the same rate.
         """
-        deadline = monotonic() + self._timeout
+        began = monotonic()
+        deadline = began + self._timeout
         while True:
             try:
                 return attempt()
@@ -490,6 +492,8 @@ class FileEngine:
                     raise
             lock_waits.run_callback()  # lets a waiting dispatcher time out overdue jobs, one of which may hold the lock
             time.sleep(random.uniform(0.0005, 0.003))  # noqa: S311  # jitter, not security
+            if monotonic() - began >= BRIEF_WAIT:
+                check_not_withdrawn()
 
     def _fetch_one(self, statement: str) -> Row:
         with self._reading, self._errors:
