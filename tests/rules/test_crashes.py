@@ -4,9 +4,8 @@ from rota.model import AttemptRow, Cause, Claimed
 from rota.rules.retry.crashes import has_blame, losses_of, recorded_losses
 
 
-def test_neither_failed_attempts_nor_those_before_a_manual_retry_are_losses():
+def test_failed_attempts_are_no_losses():
     assert losses_of(Claimed("id", "task", "default", "{}", claim=5, excused=0, max_attempts=5, losses=2)) == 2
-    assert losses_of(Claimed("id", "task", "default", "{}", claim=5, excused=4, max_attempts=5, losses=4)) == 0
 
 
 def attempts(*outcomes, cause=None):

@@ -215,6 +215,8 @@ def test_a_compatible_migration_adds_no_requirement_to_the_writes_of_older_proce
         r"|create trigger rota_ticket_taken |create function rota_check_ticket\("
         # The removal of what served only the releases before theirs.
         r"|drop trigger |drop function rota_check_|create or replace function rota_track_debounced\("
+        # The correction of values that the last release ignores or corrects as it reads them.
+        r"|update rota_\w+ set (unit_span|burst|losses) = "
         # The trigger that refuses them once they may no longer run.
         r"|create trigger rota_refuse_outdated |create function rota_check_worker\(",
         re.DOTALL,

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import re
 import sqlite3
-from contextlib import closing
+from contextlib import closing, nullcontext
+from functools import partial
 from pathlib import Path
 
 import psycopg
@@ -90,3 +91,29 @@ def test_a_store_from_before_limits_is_migrated_and_keeps_its_jobs(
         store.finish(worker.id, [Completion(claimed.id, claimed.claim, Succeeded(), permits=found.permits[claimed.id])])
         assert [each.id for each in admit(store, worker.id, ONE, now=None).claimed] == [jobs[1]]
         store.close()
+
+
+@pytest.mark.parametrize("kind", ["sqlite", "postgres"])
+def test_values_that_older_workers_left_out_of_date_are_cleared(
+    kind: str, tmp_path: Path, postgres_server: PostgresServer
+) -> None:
+    rows = """
+        insert into rota_limits (name, size, burst, burst_for) values ('a', '5/s', 9, '5/s'), ('b', '1/s', 9, '5/s');
+        insert into rota_key_sizes (name, key, size, burst, burst_for)
+        values ('a', 'k', '5/s', 9, '5/s'), ('b', 'k', '1/s', 9, '5/s');
+        insert into rota_rooms (name, key, started_at, unit_span, unit_span_for) values ('a', '', 7, 2, 7), ('b', '', 8, 2, 7);
+        update rota_jobs set claim = 6, excused = 4, losses = case when id = '{first}' then 1 else 4 end"""
+    found = """
+        select (select burst from rota_limits where name = r.name), (select burst from rota_key_sizes where name = r.name),
+               unit_span, (select min(losses) from rota_jobs), (select max(losses) from rota_jobs)
+        from rota_rooms as r order by name"""
+    with postgres_server.database() if kind == "postgres" else nullcontext(f"sqlite:///{tmp_path / 'jobs.db'}") as url:
+        jobs = [new_id(), new_id()]
+        make_tables(url, open_store(url).schema(), "0043_lowered_rates", jobs)
+        connect = partial(psycopg.connect, url) if kind == "postgres" else partial(sqlite3.connect, tmp_path / "jobs.db")
+        with closing(connect()) as connection, closing(open_store(url)) as store:
+            for statement in rows.format(first=jobs[0]).split(";"):
+                connection.execute(statement)
+            connection.commit()
+            store.migrate()
+            assert connection.execute(found).fetchall() == [(9, 9, 2, 1, 2), (None, None, None, 1, 2)]

@@ -17,8 +17,8 @@ _SPARED = (Cause.CALL_FAILED, Cause.UNSTARTED, Cause.LOST_TOGETHER)
 
 
 def losses_of(job: Claimed) -> int:
-    """Return how often the job was lost. An older process resets the attempts, but not that count."""
-    return total_losses(min(job.losses, job.attempt - 1), job.spared or 0)
+    """Return how often the job was lost."""
+    return total_losses(job.losses, job.spared or 0)
 
 
 def total_losses(counted: int, spared: int) -> int:

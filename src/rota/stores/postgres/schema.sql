@@ -347,8 +347,9 @@ create table rota_rooms (
     paused_at bigint,
     paused_until bigint,
     paused_by text,
-    -- The microseconds in which a rate with a burst or costs replenished one unit, at the start that `unit_span_for` names.
+    -- The microseconds in which a rate with a burst or costs replenished one unit, at its last start.
     unit_span double precision,
+    -- A copy of `started_at`, which only the workers of 0.13 read.
     unit_span_for bigint,
     primary key (name, key)
 ) with (
@@ -371,8 +372,9 @@ create table rota_limits (
     name text primary key,
     -- A number of jobs or a rate, in the notation of `rota.rules.limits.sizes`.
     size text not null,
-    -- The burst of a rate. It applies only if `size` equals `burst_for`: Rota 0.11 may have changed `size` alone.
+    -- The burst of a rate.
     burst integer,
+    -- A copy of `size`, which only the workers of 0.13 read.
     burst_for text
 );
 
@@ -565,6 +567,7 @@ create table rota_key_sizes (
     key text collate "C" not null,
     size text not null,
     burst integer,
+    -- A copy of `size`, which only the workers of 0.13 read.
     burst_for text,
     primary key (name, key)
 );

@@ -92,12 +92,9 @@ update rota_history set cancelled_by = :cause where id in :ids
 --   0          0          uses an attempt, which counts as lost.
 --   1          0          uses no attempt, and is no failure.
 --   1          1          uses no attempt, but counts as a spared failure.
---
--- The new `losses` is min(losses, earlier attempts), plus 1 if this attempt is lost. The number of earlier attempts is
--- `claim - excused - 1`. The cap is needed because an older process resets a job's attempts without resetting its losses.
 update rota_jobs
 set state = 'queued', worker = null, claimed_at = null, excused = excused + :excuse, reason = :reason,
-    losses = case when losses < claim - excused then losses else claim - excused - 1 end + 1 - :excuse,
+    losses = losses + 1 - :excuse,
     spared = nullif(coalesce(spared, 0) + :number, 0),
     expires_at = case when started = claim then null else expires_at end
 where id in :ids

@@ -309,8 +309,9 @@ create table rota_rooms (
     paused_at integer,
     paused_until integer,
     paused_by text,
-    -- The microseconds in which a rate with a burst or costs replenished one unit, at the start that `unit_span_for` names.
+    -- The microseconds in which a rate with a burst or costs replenished one unit, at its last start.
     unit_span real,
+    -- A copy of `started_at`, which only the workers of 0.13 read.
     unit_span_for integer,
     primary key (name, key)
 );
@@ -328,8 +329,9 @@ create table rota_limits (
     name text primary key,
     -- A number of jobs or a rate, in the notation of `rota.rules.limits.sizes`.
     size text not null,
-    -- The burst of a rate. It applies only if `size` equals `burst_for`: Rota 0.11 may have changed `size` alone.
+    -- The burst of a rate.
     burst integer,
+    -- A copy of `size`, which only the workers of 0.13 read.
     burst_for text
 );
 
@@ -487,6 +489,7 @@ create table rota_key_sizes (
     key text not null,
     size text not null,
     burst integer,
+    -- A copy of `size`, which only the workers of 0.13 read.
     burst_for text,
     primary key (name, key)
 ) without rowid;

@@ -11,7 +11,8 @@ local key = items_key(group, attempts)
 local template = claim_template(worker)
 local claimed = {}
 
--- Return whether an entry of the group's index is out of date, because an earlier release has changed its job.
+-- Return whether an entry of the group's index is out of date: its job's Redis key was deleted, or a release without batches
+-- changed the job and left the entry in the store.
 local function is_stale(job)
   return not job or job[BATCH] ~= group or job[WORKER] or FINAL[job[STATE]] or job[CLAIM] - job[EXCUSED] ~= attempts
 end

@@ -52,7 +52,7 @@ class RedisMessages(RedisFeature):
     def signal_waits(self, limit: int) -> list[SignalWait]:
         """Return the waits for a signal, oldest first.
 
-        This examines the first scheduled jobs, because release 0.5.0 does not add its waits to the index of listeners. If there
+        This examines the first scheduled jobs, because the index of listeners lacks the waits that 0.5.0 stored. If there
         are more scheduled jobs, it also examines jobs from that index, and the result is `Partial`.
         """
         client = self._ready()

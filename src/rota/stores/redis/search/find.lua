@@ -7,8 +7,8 @@
 local filter, before, scan_count, limit, max_bytes, preview_bytes = unpack(input, 2, 7)
 local states, _, task, key = unpack(filter, 1, 4)
 
--- Add the jobs in the key's debounce set to `ids`, and keep the newest `scan_count`. A worker of release 0.6.0 removes a
--- debounced job from the key index when it claims the job. The debounce set still has such a job, unless the job has succeeded.
+-- Add the jobs in the key's debounce set to `ids`, and keep the newest `scan_count`. The key index lacks the debounced
+-- jobs that release 0.6.0 ran. The debounce set still has such a job, unless the job has succeeded.
 local function with_debounced(ids)
   local is_listed = set_of(ids)
   for _, id in ipairs(call('SMEMBERS', Debounce.set_key({[TASK] = task, [DEBOUNCE_KEY] = key}))) do

@@ -13,10 +13,6 @@ local lost, released = {}, 0
 local SUSPECT_AFTER, SPARED_UNTIL = 2, 8 -- see rules/retry/crashes.py
 local WORKER_BATCH = 1000 -- expired workers examined per call
 
--- Return how many of a job's earlier attempts were lost. LOSSES is capped at the number of those attempts, because an older
--- process resets the attempts without resetting LOSSES.
-local function counted_losses(job) return math.min(job[LOSSES] or 0, job[CLAIM] - job[EXCUSED] - 1) end
-
 -- Release, requeue or end one job of a lost worker. `alone` is whether the job was the worker's only job.
 local function rescue(worker, name, records_starts, id, alone)
   local job = owned(worker, id)
@@ -32,7 +28,7 @@ local function rescue(worker, name, records_starts, id, alone)
   end
   local who = name == '' and worker or name .. ' (' .. worker .. ')'
   local reason = 'worker lost: the lease of ' .. who .. ' ran out'
-  local losses = counted_losses(job)
+  local losses = job[LOSSES] or 0
   -- A suspect is not spared if it was alone, runs at most once, or is being cancelled.
   local spared = losses >= SUSPECT_AFTER and losses + (job[SPARED] or 0) < SPARED_UNTIL
     and not (alone or job[AT_MOST_ONCE] or job[CANCELLING])
@@ -55,7 +51,6 @@ local function rescue(worker, name, records_starts, id, alone)
     if spared then
       job[EXCUSED] = job[EXCUSED] + 1
       job[SPARED] = (job[SPARED] or 0) + 1
-      job[LOSSES] = losses -- stores the capped value, without counting this loss
     else
       job[LOSSES] = losses + 1
     end
@@ -79,7 +74,7 @@ for _, worker in ipairs(call('ZRANGEBYSCORE', LEASES, '-inf', now, 'LIMIT', 0, W
   if call('HLEN', running_key(worker)) == 1 then
     local id = call('HRANDFIELD', running_key(worker))
     local job = load(id)
-    if job and counted_losses(job) >= SUSPECT_AFTER then rescue(worker, name, records_starts, id, false) end
+    if job and (job[LOSSES] or 0) >= SUSPECT_AFTER then rescue(worker, name, records_starts, id, false) end
     flush()
   end
   if call('EXISTS', running_key(worker)) == 0 then delete_worker(worker) end

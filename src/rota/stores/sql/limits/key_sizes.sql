@@ -1,11 +1,7 @@
 -- The sizes of single keys of limits, the bursts of overrides, and the rechecks that follow a caller's commit.
 
--- fragment: own_burst
--- The burst of an override, or null. A burst does not apply to a size that Rota 0.11 has stored over its own.
-case when burst_for = size then burst end
-
 -- fragment: set_size
--- The workers of 0.12 read `burst_for` too.
+-- Only the workers of 0.13 read `burst_for`.
 size = excluded.size, burst = excluded.burst, burst_for = excluded.burst_for
 
 -- fragment: key_size
@@ -16,7 +12,7 @@ coalesce((select size from rota_key_sizes as s where s.name = r.name and s.key =
 
 -- fragment: key_burst
 -- The burst of the size that `key_size` finds, or null. The key as it is stored is the longer spelling, and wins.
-(select {own_burst} from rota_key_sizes as s
+(select burst from rota_key_sizes as s
  where s.name = r.name and s.key in (r.key, trim(r.key, '"')) order by length(s.key) desc limit 1)
 
 -- name: find_key_sizes
@@ -25,7 +21,7 @@ select r.name, r.key, {key_size}, {key_burst} from ({size_entries}) as r
 
 -- name: list_key_sizes
 -- A page of the sizes, after `:name` and `:key`.
-select name, key, size, {own_burst} from rota_key_sizes where (name, key) > (:name, :key) order by name, key limit :limit
+select name, key, size, burst from rota_key_sizes where (name, key) > (:name, :key) order by name, key limit :limit
 
 -- name: set_key_sizes
 -- Store those of these entries, [name, key, size, burst], that have a size.

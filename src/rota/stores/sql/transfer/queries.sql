@@ -40,7 +40,7 @@ excluded.started_at > coalesce(rota_rooms.started_at, -1)
 
 -- name: dump_partitions
 -- The next partitions that have a last start, a cooldown or a last pause.
-select name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by, {last_unit_span}
+select name, key, started_at, keep_until, closed_until, used, paused_at, paused_until, paused_by, unit_span
 from rota_rooms
 where (name, key) > (:name, :key) and (started_at is not null or closed_until is not null or paused_until is not null)
 order by name, key

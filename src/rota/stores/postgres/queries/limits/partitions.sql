@@ -66,7 +66,7 @@ o.part ->> 1
 jsonb_array_elements(:partitions) as o (part)
 cross join lateral (
     select name, key, started_at, closed_until, opens_at, look_at, used, wanted, paused_at, paused_until, paused_by,
-           unit_span, unit_span_for
+           unit_span
     from rota_rooms
     where name = {asked_partition.name} and key = {asked_partition.key}
     offset 0
@@ -77,7 +77,7 @@ cross join lateral (
 -- running jobs are counted, and the ids of permit rows without a running job are returned.
 select {asked_partition.name}, {asked_partition.key}, r.started_at, r.closed_until, r.opens_at, r.look_at,
        p.taken, c.running, c.stale_ids, :now, c.adopted, r.used, r.wanted, r.paused_until, {key_size}, {key_burst},
-       {last_unit_span}
+       r.unit_span
 from {asked_partitions}
 -- `p` has the stored permits, and `c` those whose jobs still run.
 cross join lateral (select coalesce(sum(taken), 0) as taken from {permit_rows}) as p

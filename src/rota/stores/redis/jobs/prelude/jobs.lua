@@ -194,7 +194,7 @@ end
 function Debounce.outdate_earlier(id, job)
   for _, other_id in ipairs(call('SMEMBERS', Debounce.set_key(job))) do
     local other = load(other_id)
-    if not other or other[STATE] == 'succeeded' then -- release 0.5.0 does not update the set
+    if not other then
       call('SREM', Debounce.set_key(job), other_id)
     elseif FINAL[other[STATE]] and Debounce.is_earlier(other_id, other, id, job) then
       other[OUTDATED] = true

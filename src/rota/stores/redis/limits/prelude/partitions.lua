@@ -8,8 +8,8 @@
 -- - `paused_at`, `paused_until` and `paused_by`: the last pause, which may have ended. Only `closed` holds jobs.
 -- - `used` and `wanted`: a rate's units in use right after the last start, and the cost of a job that the rate holds; see
 --   `rota.rules.limits.admission.Usage`.
--- - `unit_span` and `unit_span_for`: the time in which the rate replenished one unit, and the start at which it did. A worker of
---   0.12 stores a start without them, perhaps at another rate.
+-- - `unit_span` and `unit_span_for`: the time in which the rate replenished one unit, and the start at which it did. A start
+--   without a burst or costs leaves them as they are.
 --
 -- To *recheck* a partition is to requeue the held jobs for which it has capacity. Each limit has two sorted sets, whose members
 -- are the keys of its partitions. `rechecks_key` has the partitions that hold jobs, by the time of their next recheck.
@@ -191,7 +191,7 @@ local KEY_SIZES = base .. ':key_sizes'
 local has_key_sizes
 
 -- The own bursts of overrides: [size as text, burst] by partition. The key of a whole limit is empty. A burst applies only to
--- the size that it was set with, because Rota 0.11 may have stored another size without it.
+-- the size that it was set with, because a store may still have a size that Rota 0.11 wrote without one.
 local BURSTS = base .. ':bursts'
 
 -- Return the own burst of an override that has this size, or nil.
