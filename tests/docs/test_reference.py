@@ -77,6 +77,11 @@ def test_a_table_of_options_has_each_option_and_its_default(page: str, function:
     assert literals == {name: defaults[name] for name in literals}
 
 
+def test_the_readme_has_the_sections_of_the_manual() -> None:
+    table = (ROOT / "README.md").read_text("utf-8").partition("| Section of")[2]
+    assert re.findall(r"^\| ([^|]+) \|", table, re.MULTILINE) == re.findall(r"^## (.+)", PAGES["index.md"], re.MULTILINE)
+
+
 def test_the_written_pages_stay_short() -> None:
     written = [page for page in [ROOT / "README.md", *DOCS.rglob("*.md")] if not is_generated(page)]
     written.remove(DOCS / "reference/older-releases.md")
