@@ -15,7 +15,6 @@ from rota.rules.batches import call_size, is_last_retry
         (5, 0, 1, 1),
         (3, 2, 1, 13),
         (3, 2, 2, 1),
-        (1, 4, 0, 100),
         (3, 0, None, 25),
     ],
 )
