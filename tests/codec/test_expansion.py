@@ -3,7 +3,7 @@
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
+from typing import Annotated, Any
 
 import pydantic
 import pytest
@@ -74,3 +74,11 @@ def test_the_parts_of_a_registered_type_do_not_count(monkeypatch: pytest.MonkeyP
     tree = doubled(Tree)
     monkeypatch.setitem(REGISTERED, Tree, Registration(lambda _: "oak", lambda _: tree))
     assert taking(list[Tree]).encode(([tree, tree],), {}, LIMIT) == '{"document":["oak","oak"]}'
+
+
+def test_the_parts_that_a_model_does_not_store_do_not_count() -> None:
+    class Planted(pydantic.BaseModel):
+        tree: Annotated[Any, pydantic.PlainSerializer(lambda _: "oak"), pydantic.BeforeValidator(lambda _: tree)]
+
+    tree = doubled()
+    assert taking(Planted).encode((Planted(tree="oak"),), {}, LIMIT) == '{"document":{"tree":"oak"}}'

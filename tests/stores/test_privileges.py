@@ -83,6 +83,9 @@ def use_every_feature(url: str, *, history: bool = True) -> None:
         else:
             with pytest.raises(StoreError, match="lacks a privilege"):
                 app.history()
+            with Rota(app.url, schema="jobs") as codeless, pytest.raises(StoreError, match="give an age"):
+                codeless.purge()
+            assert not any(app.purge().values())
         many[1].delete()
         assert app.purge(cancelled=0)[State.CANCELLED] == 1
         assert app.migrate() == []

@@ -7,6 +7,7 @@ from collections import deque
 from collections.abc import Iterable, Mapping
 from contextvars import ContextVar
 from datetime import date, timedelta
+from functools import cache
 from pathlib import PurePath
 from typing import Any
 
@@ -145,8 +146,10 @@ def _parts(value: Any) -> Iterable[Any]:
         return *value, *value.values()
     if REGISTERED and registration_of(value):
         return ()
-    if is_model(type(value)):  # it omits a field that was left at its default
-        given = value.__pydantic_fields_set__
+    if is_model(type(value)):
+        if _may_omit_parts(type(value)):
+            return ()
+        given = value.__pydantic_fields_set__  # a field that was left at its default is omitted
         if len(given) == len(value.__dict__) and not value.__pydantic_extra__:
             return value.__dict__.values()  # type: ignore[no-any-return]
         fields = value.__dict__ | (value.__pydantic_extra__ or {})
@@ -156,6 +159,19 @@ def _parts(value: Any) -> Iterable[Any]:
     if isinstance(value, Mapping):
         return *value, *value.values()
     return [getattr(value, name, None) for name in fields_of(type(value))]
+
+
+@cache
+def _may_omit_parts(model: Any) -> bool:
+    """Return whether a Pydantic model has a serializer or an excluded field, at any depth."""
+    left, seen = [model.__pydantic_core_schema__], set()
+    while left:
+        if isinstance(part := left.pop(), dict | list) and id(part) not in seen:
+            seen.add(id(part))
+            if isinstance(part, dict) and (part.get("serialization") or part.get("serialization_exclude")):
+                return True
+            left += part.values() if isinstance(part, dict) else part
+    return False
 
 
 def _too_large(subject: str, size: str, limit: int) -> PayloadTooLarge:

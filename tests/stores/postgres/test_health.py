@@ -92,7 +92,10 @@ def test_a_later_migration_closes_its_own_table_and_keeps_a_deliberate_grant(
 ) -> None:
     grant_like_supabase(admin)
     run_printed_migrations(admin, url)
-    admin.execute("grant insert on rota_jobs to authenticated")
+    admin.execute("grant insert on rota_jobs to authenticated; grant execute on function rota_enqueue to authenticated")
+    with closing(open_store(url)) as store:
+        store.key_values()
+    assert rights(admin)["authenticated"] == {"rota_jobs", "rota_enqueue"}
     later = (99, "0099_later", "-- Older processes go on.\ncreate table rota_later (id integer);\n")
     scripts = (*queries.migrations("postgres"), later)
     monkeypatch.setattr(queries, "migrations", lambda dialect: scripts)

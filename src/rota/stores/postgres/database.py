@@ -177,7 +177,7 @@ class PostgresDatabase:
         scripts = {name: self._queries.qualify(_portable(text)) for name, text in script(self.kind)}
         for version, name, _ in migrations(self.kind):
             if version >= web_api.CLOSED_SINCE:
-                scripts[name] += f"\n\n{web_api.revoke_sql(self._queries, web_api.tables_to_close(version - 1, version))}"
+                scripts[name] += f"\n\n{web_api.revoke_sql(self._queries, web_api.to_close(version - 1, version))}"
         return [create_schema, *scripts.items()]
 
     def close_unused(self, seconds: float) -> None:

@@ -87,8 +87,8 @@ class Migrator:
         restored = migrate.restore_tables(session.run, self._run_script, "postgres") if self._explicit else []
         ran = restored + self._run_pending_scripts(migrate.locked_tables("postgres", version))
         if ran:
-            tables = web_api.tables_to_close(version, self._version()) | {step.removeprefix("restore_") for step in restored}
-            self._execute(web_api.revoke_sql(session.queries, tables))
+            names = web_api.to_close(version, self._version()) | {step.removeprefix("restore_") for step in restored}
+            self._execute(web_api.revoke_sql(session.queries, names))
         return ran
 
     def _version(self) -> int:

@@ -36,21 +36,22 @@ do $web_api$ declare
     loop
         -- Anybody else's `revoke` would only warn.
         if not pg_has_role(exposed.owner, 'usage') then
-            raise insufficient_privilege using message = 'must be owner of ' || exposed.object;
+            raise insufficient_privilege using message = 'the owner of ' || exposed.object || ' must revoke all rights of '
+                || exposed.grantee || ' on it';
         end if;
         execute 'revoke all on ' || exposed.object || ' from ' || exposed.grantee || ' cascade';
     end loop;
 end $web_api$;"""
 
 
-def tables_to_close(before: int, after: int) -> set[str]:
-    """Return the tables that a migration from one schema version to another must close."""
+def to_close(before: int, after: int) -> set[str]:
+    """Return the tables and functions that a migration from one schema version to another must close."""
+    functions = set(migrate.functions("postgres"))
     if before < CLOSED_SINCE:
-        return {*migrate.all_tables(), "rota_celery"}
-    return set(migrate.tables("postgres", after)) - set(migrate.tables("postgres", before))
+        return {*migrate.all_tables(), "rota_celery", *functions}
+    return (set(migrate.tables("postgres", after)) - set(migrate.tables("postgres", before))) | functions
 
 
-def revoke_sql(queries: QueryCatalog, tables: Iterable[str]) -> str:
-    """Return SQL that revokes the web API's rights on those of these tables that exist, and on Rota's functions."""
-    names = sorted({*tables, *migrate.functions("postgres")})
-    return _REVOKE.format(migrations=queries.table("rota_migrations"), names=",".join(names))
+def revoke_sql(queries: QueryCatalog, names: Iterable[str]) -> str:
+    """Return SQL that revokes the web API's rights on those of these tables and functions that exist."""
+    return _REVOKE.format(migrations=queries.table("rota_migrations"), names=",".join(sorted(names)))
