@@ -41,6 +41,19 @@ def test_a_later_attempt_gets_the_saved_value_with_its_type(app):
     assert (calls, seen) == ([7, "once"], [(date(2030, 1, 7), None)] * 3)
 
 
+def test_the_task_gets_the_stop_iteration_of_a_step(app):
+    @app.task(keep_result=True, retry=False)
+    def first() -> str:
+        try:
+            return current_job().step("next", next, iter([]))
+        except StopIteration:
+            return "nothing"
+
+    job = first.enqueue()
+    app.drain()
+    assert job.result() == "nothing"
+
+
 def test_concurrent_async_steps_each_get_their_own_value(app):
     calls = []
 

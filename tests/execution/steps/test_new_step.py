@@ -3,7 +3,7 @@
 import pytest
 
 from rota.codec import Signature
-from rota.execution.steps.values import NewStep
+from rota.execution.steps.new_step import NewStep
 from rota.rules.steps.names import step_of
 from rota.rules.steps.replay import Mark, ended
 
