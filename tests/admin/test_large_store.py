@@ -75,7 +75,7 @@ def test_an_exact_term_is_exact(memory, term):
 @pytest.mark.all_stores
 def test_newer_failures_hide_no_task_and_a_capped_count_is_marked(app, monkeypatch):
     monkeypatch.setattr(failures, "MAX_FAILURES", 10)
-    monkeypatch.setattr(failures, "_MIN_SHARE", 3)
+    monkeypatch.setattr(failures, "_MIN_PER_TASK", 3)
     failing(app, "payroll", ["refused"] * 5)
     failing(app, "mail", ["full"] * 2, max_attempts=2)
     failing(app, "sync", ["down"] * 12), failing(app, "sync", ["down"] * 12, max_attempts=2)

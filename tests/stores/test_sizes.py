@@ -3,9 +3,9 @@
 import pytest
 
 from rota import Rota
-from rota.admin.failures import Partial
 from rota.admin.search import Search, search_jobs
 from rota.model import State, WorkerRow
+from rota.model.queries import Partial
 from rota.stores.shared.declarations import declaration_row, declarations
 from rota.stores.shared.schedules import decode_all
 from rota.stores.shared.series import series_table

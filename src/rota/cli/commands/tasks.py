@@ -17,7 +17,6 @@ from rota.cli.output.console import echo
 from rota.cli.output.json import json_option, write_json
 from rota.cli.output.tables import Cell, Column, name_column, write_table
 from rota.cli.params import duration
-from rota.model.queries import Partial
 
 _COLUMNS = (
     name_column("task"),
@@ -45,9 +44,9 @@ def tasks(ctx: click.Context, as_json: bool) -> None:
     jobs = _unfinished(app)
     pauses = app.paused_tasks()
     read = read_retrying(app.store)
-    retrying = Counter(job.task for job in read)
+    retrying = Counter(job.task for job in read.jobs)
     names = sorted({*jobs, *pauses})
-    more = "+" * isinstance(read, Partial)
+    more = "" if read.complete else "+"
     if as_json:
         records = [
             {"name": name, "jobs": jobs[name], "retrying": retrying[name], "paused": name in pauses}

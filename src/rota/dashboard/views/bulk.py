@@ -25,7 +25,7 @@ from rota.admin.bulk import BulkChange, Change
 from rota.admin.celery_jobs import retry_refusals
 from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import Effects, effects_of
-from rota.admin.failures import FailureGroup, groups_among
+from rota.admin.failures import NO_JOBS, FailingJobs, FailureGroup, groups_among
 from rota.admin.messages.signal_waits import read_waits
 from rota.admin.search import count_by_counters, count_by_state, matches_among, oldest_enqueued
 from rota.admin.secrets import shown_unique_key
@@ -155,9 +155,7 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     rest = replace(rest, failed_since=None)
     if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
         return groups_among(page.store, sample, page.site.redactor), False
-    jobs = replace(
-        page.failing, failed=page.failing.failed if failed else [], retrying=page.failing.retrying if waiting else []
-    )
+    jobs = FailingJobs(page.failing.failed if failed else NO_JOBS, page.failing.retrying if waiting else NO_JOBS)
     found = jobs.groups(page.store, search, page.site.redactor, since=search.failed_since, counts=page.all_counts)
     return found.groups, found.complete
 

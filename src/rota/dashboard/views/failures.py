@@ -64,7 +64,7 @@ def refused_samples(page: Page, groups: Iterable[FailureGroup] = (), problems: I
     for each in problems:
         if each.job and each.failed_since is not None:
             shown[Search(task=each.task, failed_since=each.failed_since)] = each.job, each.jobs
-    if not shown or not page.can_change or isinstance(page.failing.failed, Partial):
+    if not shown or not page.can_change or not page.failing.failed.complete:
         return set()
     if len(known := _verdicts.setdefault(page.app, {})) > _MAX_VERDICTS:
         known = _verdicts[page.app] = {}

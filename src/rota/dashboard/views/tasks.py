@@ -67,7 +67,7 @@ def index(page: Page) -> Response:
             counts[count.task][count.state] += count.jobs
     for due in page.counts:
         counts[due.task]["overdue"] += due.overdue
-    retrying = Counter(job.task for job in page.retrying)
+    retrying = Counter(job.task for job in page.retrying.jobs)
     seen = {*counts, *summaries, *page.paused_tasks}
     rows = []
     for name in (names := page.task_names(sorted(seen, key=lambda name: (-counts[name].total(), name)))):
