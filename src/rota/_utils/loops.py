@@ -1,4 +1,8 @@
-"""Event loops on which blocking code runs coroutines. asyncio is imported only when one is needed."""
+"""Event loops on which blocking code runs coroutines, through `EventLoop.run`. asyncio is imported only when one is needed.
+
+The three kinds differ in who runs the loop: somebody else (`EventLoop`), a thread of its own (`ThreadLoop`), or the threads
+that call `run` (`CallerLoop`).
+"""
 
 from __future__ import annotations
 
@@ -194,19 +198,21 @@ class ThreadLoop(EventLoop):
 class CallerLoop(EventLoop):
     """An event loop that runs in the calling thread, so that coroutines see its thread-local state.
 
-    Concurrent callers take turns: one runs the loop, for all of them, until its own coroutine has ended.
+    Only one thread can run a loop, so concurrent callers hand it over. The first caller runs the loop, and with it the
+    coroutines of all callers, while the others sleep. When its own coroutine has ended, it stops the loop and wakes the others.
+    One whose coroutine is unfinished then runs the loop, so that coroutine goes on in another thread than before.
     """
 
     def __init__(self) -> None:
         super().__init__(None)
-        self._inherited: list[object] = []
+        self._parent_runners: list[object] = []
         self._runner: Runner | None = None
         self._reset()
         self._fork = ForkGuard(self._reset)
 
     def get(self) -> AbstractEventLoop:
         self._fork.check()
-        with self._turn:
+        with self._changed:
             if self.loop is None:
                 from asyncio import Runner
 
@@ -221,30 +227,32 @@ class CallerLoop(EventLoop):
     def close(self, timeout: float = 0.0) -> None:
         """Close the loop unless it is running. The next use creates another."""
         self._fork.check()
-        with self._turn:
-            if self.loop is None or self._running:
+        with self._changed:
+            if self.loop is None or self._is_running:
                 return
             loop = self.loop
             self.loop = self._runner = None
         call_outside_loop(lambda: _close(loop))
 
     def _reset(self) -> None:
-        # A forked child shares its parent's selector, which garbage collection of the loop would damage.
-        self._inherited.append(self._runner)
+        # A forked child must keep its parent's loop alive: collecting it would damage the selector that they share.
+        self._parent_runners.append(self._runner)
         self.loop = self._runner = None
-        self._turn = threading.Condition()
-        self._running = False
+        self._changed = threading.Condition()
+        """Notified when the loop becomes free, and when the coroutine of a sleeping caller ends."""
+        self._is_running = False
 
     def _wait(self, call: ScheduledCoroutine[Any]) -> None:
+        """Sleep while another caller runs the loop. If the coroutine has not ended by then, take over and run the loop."""
         from asyncio import CancelledError
 
-        with self._turn:
-            if self._running:
-                call.loop.call_soon_threadsafe(self._notify_when_done, call)
-            self._turn.wait_for(lambda: call.done.is_set() or not self._running)
+        with self._changed:
+            if self._is_running:
+                call.loop.call_soon_threadsafe(self._wake_when_done, call)
+            self._changed.wait_for(lambda: call.done.is_set() or not self._is_running)
             if call.done.is_set():
                 return
-            self._running = True
+            self._is_running = True
             runner = self._runner
         try:
             assert runner is not None
@@ -252,17 +260,17 @@ class CallerLoop(EventLoop):
                 with suppress(CancelledError):  # a job cancelled every task; Ctrl+C arrives as KeyboardInterrupt
                     call_outside_loop(lambda: runner.run(_ended(call), context=Context()))
         finally:
-            with self._turn:
-                self._running = False
-                self._turn.notify_all()
+            with self._changed:  # hand the loop over
+                self._is_running = False
+                self._changed.notify_all()
 
-    def _notify_when_done(self, call: ScheduledCoroutine[Any]) -> None:
-        def notify(_task: object) -> None:
-            with self._turn:
-                self._turn.notify_all()
+    def _wake_when_done(self, call: ScheduledCoroutine[Any]) -> None:
+        def wake(_task: object) -> None:
+            with self._changed:
+                self._changed.notify_all()
 
-        assert call.task is not None
-        call.task.add_done_callback(notify)
+        assert call.task is not None  # the loop has run `_start`, which was scheduled first
+        call.task.add_done_callback(wake)
 
 
 async def _ended(call: ScheduledCoroutine[Any]) -> None:
