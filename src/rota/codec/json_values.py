@@ -147,7 +147,7 @@ def _parts(value: Any) -> Iterable[Any]:
     if REGISTERED and registration_of(value):
         return ()
     if is_model(type(value)):
-        if _may_omit_parts(type(value)):
+        if _may_omit_parts(value.__class__):
             return ()
         given = value.__pydantic_fields_set__  # a field that was left at its default is omitted
         if len(given) == len(value.__dict__) and not value.__pydantic_extra__:

@@ -26,6 +26,6 @@ def test_caught_errors_join_a_transaction_only_if_that_locks_the_store(parts, lo
 def test_a_postponed_step_takes_one_turn(parts):
     run = parts()
     step = new_step(run, run.call("book"))
-    step.postponed()
-    step.postponed()
+    step.postpone()
+    step.postpone()
     assert [step_of(name) for name, _ in run.journal.unwritten()].count("book") == 1

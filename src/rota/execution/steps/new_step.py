@@ -60,7 +60,7 @@ class NewStep:
         errors = [(name, text) for name, text in self._journal.unwritten() if tag_of(name) == ERROR]
         return [*errors, self.entry]
 
-    def postponed(self) -> None:
+    def postpone(self) -> None:
         """Note that the step is saved only later, with the task's block or transaction.
 
         The step gives up its turn among concurrent steps, because those before it may be waiting for its transaction.
@@ -71,11 +71,11 @@ class NewStep:
             self._replay.ended(self._call)
             self._replay.leave(self._call)
 
-    def joining(self) -> None:
+    def check_earlier_steps(self) -> None:
         """End the run if the store has lost earlier steps. Call this before writing the step in the task's transaction."""
         self._run.check_read_set(joining=True)
 
-    def joined(self, result: Joined) -> None:
+    def note_written(self, result: Joined) -> None:
         """Note that the step was written in the task's transaction, or raise if that transaction must roll back."""
         step = self._call.step
         if result is Joined.LOST:  # the job is no longer this worker's
@@ -86,7 +86,7 @@ class NewStep:
             raise Suspend(MIN_SLEEP, f"an earlier attempt has just committed the step {step!r}", rolls_back=True)
         self._journal.joined.add(step)
         self._run.read_set.add_joined(self._name)
-        self.postponed()
+        self.postpone()
 
     def find_committed(self, known: list[Link]) -> bool:
         """Ask the store whether the transaction of the step's function has saved the step. It blocks.
