@@ -14,8 +14,8 @@ from uuid import UUID
 
 from rota._utils.signatures import read_signature
 from rota.execution.secrets import Secrets, Seen
-from rota.rules.celery_signatures import Path, lists_at, signatures, with_names
-from rota.tasks.redaction.values import Redactor
+from rota.rules.celery_signatures import Path, followers, lists_at, signatures, with_names
+from rota.tasks.redaction.values import UNSURE, Redactor
 
 TaskFinder = Callable[[str], Any]
 """Returns the task of a name, or `None` if this process does not have it."""
@@ -33,8 +33,8 @@ class _Call(NamedTuple):
     counts: Collection[int]
     """How many positional arguments it has."""
     keywords: Collection[str] = ()
-    prepended: tuple[int, int] = (0, 0)
-    """The fewest and the most arguments that Celery puts before those: the result of an earlier task."""
+    prepended: int = 0
+    """How many arguments Celery puts before those: the result of an earlier task, or none."""
 
 
 def secret_positions(
@@ -44,12 +44,14 @@ def secret_positions(
 
     The paths begin with "args" or "kwargs". With `nested`, the calls in the arguments count too.
     """
-    message = {"task": task, "args": args, "kwargs": kwargs, "immutable": True}
+    message = {"task": task, "args": args, "kwargs": kwargs}
     calls = [_call_of((), message)]
     if nested:
         arguments = {"args": args, "kwargs": kwargs}
-        callbacks = {path for path, _ in signatures(arguments)} if task == _UNLOCK else set()
-        calls += [_call_of(*each, gets_result=each[0] in callbacks) for each in signatures(arguments, in_arguments=True)]
+        inner = list(signatures(arguments, in_arguments=True))
+        later = [arguments] if task == _UNLOCK else [followers(each) for _, each in inner]
+        callbacks = {id(each) for _, each in signatures(later)}
+        calls += [_call_of(path, each, gets_result=id(each) in callbacks) for path, each in inner]
     for call in calls:
         if not (call.counts and isinstance(call.task, str) and names_for_redaction(found := find(call.task))):
             continue
@@ -64,7 +66,7 @@ def _call_of(path: Path, signature: Mapping[str, Any], *, gets_result: bool = Fa
     if not isinstance(kwargs, dict):
         kwargs = {}
     if task not in MAPS:
-        prepended = (0, 0) if signature.get("immutable") else (int(gets_result), 1)
+        prepended = int(gets_result and not signature.get("immutable"))
         return _Call(task, (*path, "args"), list(map(len, lists_at(signature, ["args"]))), kwargs, prepended)
     inner = kwargs.get("task")
     name = inner.get("task") if isinstance(inner, dict) else inner
@@ -74,25 +76,23 @@ def _call_of(path: Path, signature: Mapping[str, Any], *, gets_result: bool = Fa
 
 
 @lru_cache(1024)
-def _names(task: Any, shortest: int, longest: int, keywords: frozenset[str], prepended: tuple[int, int]) -> Sequence[str]:
-    """Return a name for each positional argument: that of a secret parameter, if the argument may go to one.
+def _names(task: Any, shortest: int, longest: int, keywords: frozenset[str], prepended: int) -> Sequence[str]:
+    """Return a name for each positional argument: that of a secret parameter, marked `UNSURE` if it may go to another.
 
-    If a call has too few arguments or too many, a decorator adds or takes some, and the others may move by as many places.
+    If a call has too few arguments or too many, a decorator or a caller adds or takes some, and the others may move that far.
     """
     parameters = [each for each in _signature(task).parameters.values() if each.kind not in _BY_KEYWORD]
     names = [each.name for each in parameters]
     has_rest = parameters[-1].kind is Parameter.VAR_POSITIONAL
     fixed = parameters[:-1] if has_rest else parameters
     required = sum(each.default is each.empty and each.name not in keywords for each in fixed)
-    least, most = prepended
-    if not has_rest:
-        most = min(most, max(0, len(names) - shortest))
-        least = min(least, len(names) - longest)
-    most = max(most, required - shortest)
+    least = prepended if has_rest else min(prepended, len(names) - longest)
+    most = max(prepended, required - shortest)
     chosen = []
     for at in range(min(longest, len(names)) if has_rest else longest):
         possible = names[max(0, at + least) : at + most + 1] or names[-1:]
-        chosen.append(next((name for name in possible if _redactor.is_secret(name, 0)), possible[0]))
+        secret = [name for name in possible if _redactor.is_secret(name, 0)]
+        chosen.append(UNSURE + secret[0] if secret and secret != possible else possible[0])
     return chosen
 
 

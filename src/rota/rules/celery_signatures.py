@@ -36,6 +36,15 @@ def signatures(value: Any, *, in_arguments: bool = False) -> Iterator[tuple[Path
         pending += [((*path, key), item) for key, item in items if isinstance(item, _CONTAINERS)]
 
 
+def followers(signature: Mapping[str, Any]) -> list[Any]:
+    """Return the parts of a signature that get an earlier task's outcome: links, a chord's body, and the rest of a chain."""
+    found = [signature["options"].get("link"), signature["options"].get("link_error")]
+    if (kind := signature.get("subtask_type")) and isinstance(parts := signature.get("kwargs"), dict):
+        found.append(parts.get("body"))
+        found += [tasks[1:] for tasks in lists_at(parts, ["tasks"]) if kind == "chain"]
+    return found
+
+
 def task_ids(canvas: Any) -> list[str | None]:
     """Return the id of each task in a signature, or in a list of them. A callback usually gets its id only when it is sent."""
     return [each["options"].get("task_id") for _, each in signatures(canvas) if not each.get("subtask_type")]

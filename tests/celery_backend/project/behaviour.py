@@ -38,6 +38,7 @@ from rota.celery.secrets import secrets_of_request
 from rota.celery.values import values_at
 from rota.rules.explain.phrases import attempt_limit
 from rota.stores.previews import previews
+from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.values import Redactor
 
 ROTA = (sys.executable, "-m", "rota", "celery")
@@ -306,6 +307,8 @@ NESTED = {
     "decorator": lambda: shop.refund.s(ORDER, TOKEN),
     "map": lambda: shop.log_in.map([TOKEN]),
     "chord": lambda: app.signature("celery.chord_unlock", ["group", shop.settle.s(ORDER, TOKEN) | shop.echo.s()]),
+    "chain": lambda: shop.echo.s(shop.pay.s(ORDER) | shop.pay.s(TOKEN)),
+    "link": lambda: shop.echo.s(shop.pay.s(ORDER).set(link=shop.pay.s(TOKEN))),
     "argument": lambda: shop.echo.s(then=[group(shop.pay.si(ORDER, TOKEN), shop.echo.s(1))]),
 }
 
@@ -319,12 +322,18 @@ def test_a_nested_call_hides_only_its_secret(name):
     assert ORDER in shown or name == "map"
 
 
-@pytest.mark.parametrize("name", ["starmap", "decorator", "map"])
+@pytest.mark.parametrize("name", ["starmap", "map"])
 def test_a_nested_call_gets_its_secret_and_its_error_loses_it(worker, name):
     result = NESTED[name]().apply_async(compression="zlib")
     assert ended(result).reason.endswith(f"{ORDER} was refused with [redacted]")
     with pytest.raises(ValueError, match=f"{ORDER} was refused with {TOKEN}"):
         get(result)
+
+
+def test_an_argument_that_a_decorator_may_have_moved_is_hidden_only_where_it_is_shown(worker):
+    job = ended(NESTED["decorator"]().delay())
+    assert job.reason.endswith(f"{ORDER} was refused with {TOKEN}")
+    assert JobSecrets(Redactor(), job.row).job().reason.endswith(f"{ORDER} was refused with [redacted]")
 
 
 @pytest.mark.parametrize("token", [uuid4(), b"hunter22"], ids=["UUID", "bytes"])

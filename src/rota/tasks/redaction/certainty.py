@@ -6,7 +6,7 @@ import re
 
 from rota._utils.redaction import is_credential, letters_of
 from rota.tasks.redaction.texts import DISTINCTIVE
-from rota.tasks.redaction.values import DESCRIPTION, SHORT_SECRET_WORDS, Redactor
+from rota.tasks.redaction.values import DESCRIPTION, SHORT_SECRET_WORDS, UNSURE, Redactor
 
 _SHORT_SECRET = re.compile(rf"(?:{'|'.join(SHORT_SECRET_WORDS)})(?:code|value)?\d?$")
 """Ends a name such as `cvv2` or `new_password`, but not `password_ttl`."""
@@ -23,7 +23,7 @@ class CertainRedactor(Redactor):
         super().__init__(redactor._tasks)
 
     def is_secret(self, key: str, value: object = "") -> bool:
-        if not super().is_secret(key, value):
+        if key.startswith(UNSURE) or not super().is_secret(key, value):
             return False
         if isinstance(value, dict | list):
             return True

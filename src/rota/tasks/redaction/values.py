@@ -39,6 +39,8 @@ CELERY_ENVELOPE = "secret_envelope"
 """The argument of a Celery job that has its raw message."""
 _CELERY_NAMES = ('{"names":', '{"nested":')
 """How an envelope begins that names positional arguments. It precedes them, so a preview that lacks its end lacks them too."""
+UNSURE = "?"
+"""Begins the name of a parameter to which a positional argument may or may not go."""
 REDACTED = Hidden("[redacted]")
 TOO_DEEP = Hidden("[nested too deeply]")
 _UNREADABLE = Hidden("[unreadable]")
