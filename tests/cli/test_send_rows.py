@@ -173,11 +173,13 @@ def test_wait_writes_each_row_with_its_outcome(app: Rota) -> None:
 
 
 def test_wait_hides_the_password_of_a_url_in_a_row(app: Rota) -> None:
-    rows = "n,status,password\n1,postgres://ada:hunter2@db/shop,x\n"
+    rows = "n,status,password\n1,postgres://ada:hunter2@db/shop?page_token=a,x\n"
     wait = ("check", "--wait", "--resume", token(send(app, rows, "check").stderr))
     app.drain()
-    assert "postgres://ada:[redacted]@db/shop" in send(app, rows, *wait).stdout
-    assert json.loads(send(app, rows, *wait, "--json").stdout)["row"]["status"] == "postgres://ada:[redacted]@db/shop"
+    assert "postgres://ada:[redacted]@db/shop?page_token=a" in send(app, rows, *wait).stdout
+    assert (
+        json.loads(send(app, rows, *wait, "--json").stdout)["row"]["status"] == "postgres://ada:[redacted]@db/shop?page_token=a"
+    )
     assert "ada:hunter2@" in send(app, rows, *wait, "--show-secrets").stdout
 
 

@@ -114,11 +114,7 @@ LONG = "sk-live-4eC39HqLyjWDarjtT1zdp7dcXo0aB5uN"
         ({"token": LONG}, f"{LONG[:16]}; {LONG[-16:]}; {LONG[:15]}", f"[redacted]; [redacted]; {LONG[:15]}"),
         ({"token": LONG}, f"'{LONG[:12]}...{LONG[-9:]}' sk-l{CUT}", f"'[redacted]...[redacted]' sk-l{CUT}"),
         ({"dsn": f"postgresql://postgres:{LONG}@db"}, f"postgres refused {LONG}", "postgres refused [redacted]"),
-        (
-            {"url": f"/?access_token={LONG}&token=USDC"},
-            f"/?access_token={LONG}&token=USDC",
-            "/?access_token=[redacted]&token=USDC",
-        ),
+        ({"url": "/?token=ethereum-mainnet-usdc"}, "no ethereum-mainnet-usdc", "no ethereum-mainnet-usdc"),
         ({"dsn": "postgresql://postgres:postgres@db"}, "postgres refused", "postgres refused"),
         ({"secret_envelope": f'{{"task": "{LONG}"}}'}, f'"{LONG}"}}', f'"{LONG}"}}'),
     ],
@@ -156,6 +152,15 @@ def test_a_secret_in_the_query_of_a_url_is_hidden_where_its_job_is_shown(memory,
     job = JobSecrets(Redactor(words=["iban"]), row).job()
     assert (json.loads(job.args), job.reason) == ({"url": shown or url}, f"GET {shown or url} failed")
     assert job.key == (REDACTED if shown else url)
+
+
+def test_a_link_in_a_progress_note_is_delivered_but_not_shown(memory):
+    link = f"/export.csv?token={LONG}"
+    row = row_of(memory, memory.named("fetch").enqueue(url=link, api_key="hunter2"), progress=f'{{"note":"{link} hunter2"}}')
+    secrets = JobSecrets(Redactor(), row)
+    assert json.loads(secrets.job(delivers_result=True).progress) == {"note": f"{link} [redacted]"}
+    assert secrets.delivered_item({"token": link}) == {"token": link}
+    assert LONG not in secrets.job().progress
 
 
 def test_a_uuid_that_kombu_has_tagged_is_hidden_with_its_dashes():

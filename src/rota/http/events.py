@@ -57,10 +57,10 @@ class Cursor:
         for name, item in update.items:
             self.after[name] = item.n
             if name not in self.shown:
-                masked = secrets.text(name)
+                masked = secrets.delivered_text(name)
                 self.shown[name] = name if masked == name else masked.replace(REDACTED, _placeholder(update.row.id, name))
             value = secrets.delivered_item(item.value)
-            step = secrets.text(item.step)
+            step = secrets.delivered_text(item.step)
             stream = self.shown[name]
             yield event("item", self, {"stream": stream, "n": item.n, "value": value, "step": step, "try_id": item.try_id})
         if update.more:

@@ -28,7 +28,7 @@ from rota.model import JobRow, State
 from rota.model.states import WAITING
 from rota.tasks.job_record import decode_payload
 from rota.tasks.redaction.jobs import JobSecrets
-from rota.tasks.redaction.texts import without_url_secrets
+from rota.tasks.redaction.texts import without_url_passwords
 from rota.tasks.redaction.values import REDACTED, masked_json
 
 _MIN_POLL, _MAX_POLL = 0.02, 1.0
@@ -144,13 +144,13 @@ class Outcomes:
             return _Outcome("unknown", None, _GONE_OR_TAKEN if options.has_key else _GONE, self._job_id(id))
         secrets = JobSecrets(self._redactor, job, self._app.store)
         if job.state is not State.SUCCEEDED:
-            return _Outcome(job.state.value, None, secrets.text(job.reason), job.id)
+            return _Outcome(job.state.value, None, secrets.delivered_text(job.reason), job.id)
         if sent is not None and sent.args_hash != hash(job.args):
             return _Outcome("duplicate", None, _OTHER_ARGUMENTS, job.id)
         if sent is None and options.replace and self._source.job(row).args != job.args:  # it was sent before `--resume`
             return _Outcome("unknown", None, _MAYBE_REPLACED, job.id)
         if lacks_result(self._app, job):
-            return _Outcome("no_result", None, secrets.text(job.reason), job.id)
+            return _Outcome("no_result", None, secrets.delivered_text(job.reason), job.id)
         return _Outcome(job.state.value, decode_payload(secrets.delivered_result()), None, job.id)
 
     def _json_row(self, cells: Mapping[str, Any]) -> dict[str, object]:
@@ -166,7 +166,7 @@ class Outcomes:
         value = self._redacted(column, value)
         if self._renamed and (name := self._renamed.get(fold(column))):
             value = self._redacted(name, value)
-        return without_url_secrets(self._redactor, value) if isinstance(value, str) and self._redactor.hides else value
+        return without_url_passwords(value) if isinstance(value, str) and self._redactor.hides else value
 
     def _redacted(self, name: str, value: object) -> object:
         text = json.dumps(value, ensure_ascii=False, default=str) if isinstance(value, dict | list) else value

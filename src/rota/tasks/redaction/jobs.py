@@ -22,6 +22,7 @@ from rota.tasks.redaction.texts import (
     DISTINCTIVE,
     Mask,
     Secret,
+    has_url_password,
     has_url_secret,
     own_secret,
     secrets_in,
@@ -67,7 +68,7 @@ class JobSecrets:
         self._causes = {} if causes is None else causes
 
     def job(self, *, delivers_result: bool = False) -> JobRow:
-        """Return the job with placeholders for its secrets. See `delivered_result` for `delivers_result`."""
+        """Return the job with placeholders for its secrets. `delivers_result` keeps links whole in its result and progress."""
         row = self._job
         assert isinstance(row, JobRow)
         if not self._redactor.hides:
@@ -78,7 +79,7 @@ class JobSecrets:
             context=self._context and self._json(self._context),
             result=self.delivered_result() if delivers_result else self.result_json(),
             reason=self.text(row.reason),
-            progress=self.progress(row.progress),
+            progress=row.progress and masked_progress(row.progress, self.delivered_text if delivers_result else self.text),
             key=self.key(row.key),
             debounce_key=self.key(row.debounce_key),
             fair=self.key(row.fair),
@@ -125,6 +126,10 @@ class JobSecrets:
         """Return the result for a caller who will use it. Only secret fields are hidden, so a link with a token stays whole."""
         return self._result and self._result.text
 
+    def delivered_text(self, text: _Text) -> _Text:
+        """Like `text`, for a caller who may follow a link in it: a URL keeps its query."""
+        return self._delivery_mask(text) if text and self._redactor.hides else text
+
     def delivered_item(self, item: Any) -> Any:
         """Like `delivered_result`, for a stream's item. A plain `token` is a model's word, and loses only the job's secrets."""
         return self._with_tokens(item, self._redactor.payload(json.dumps(item)))
@@ -142,12 +147,12 @@ class JobSecrets:
     def _masked(self, value: Any) -> Any:
         """Unlike `value`, this also masks the short secrets."""
         if isinstance(value, dict):
-            return {self.text(key): self._masked(item) for key, item in value.items()}
+            return {self.delivered_text(key): self._masked(item) for key, item in value.items()}
         if isinstance(value, list):
             return list(map(self._masked, value))
         if str(value) in self._values:
             return REDACTED
-        return self.text(value) if isinstance(value, str) else value
+        return self.delivered_text(value) if isinstance(value, str) else value
 
     def context(self) -> Any:
         return self._context and self.value(self._context.shown)
@@ -207,6 +212,10 @@ class JobSecrets:
         return Mask(self.found, redactor=self._redactor)
 
     @cached_property
+    def _delivery_mask(self) -> Mask:
+        return Mask(self.found)
+
+    @cached_property
     def found(self) -> list[Secret]:
         """The secrets that a text may quote."""
         if not self._redactor.hides:
@@ -235,7 +244,7 @@ class JobSecrets:
     def _hidden(self) -> list[Secret]:
         found = list(map(own_secret, self._redactor.secret_defaults(self._job.task)))
         for each in (self._arguments, self._context, self._result):
-            if each is not None and (each.text is not each.stored or has_url_secret(self._redactor, each.stored)):
+            if each is not None and (each.text is not each.stored or has_url_password(each.stored)):
                 stored = readable_payload(each.stored) if each is self._arguments else each.stored
                 found += secrets_in(self._redactor, stored, each.shown)
         return found

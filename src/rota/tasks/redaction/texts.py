@@ -66,9 +66,9 @@ def own_secret(value: str) -> Secret:
 
 
 def secrets_in(redactor: Redactor, text: str, shown: Any) -> list[Secret]:
-    """Return the strings and numbers of a JSON text that are redacted in `shown`, and the long secrets of its URLs."""
-    quoted = [text[start:end] for start, end in _url_secrets(redactor, text)]
-    found = [Secret(each, True) for each in {*quoted, *map(unquote, quoted)} if len(unquote(each)) >= _LONG]
+    """Return the strings and numbers of a JSON text that are redacted in `shown`, and the long passwords of its URLs."""
+    passwords = (unquote(text[start:end]) for start, end in _url_passwords(text))
+    found = [Secret(each, True) for each in passwords if len(each) >= _LONG]
     with suppress(ValueError, RecursionError):
         value = json.loads(complete_json(text) if isinstance(text, TruncatedJson) else text)
         found += _hidden(redactor, value, shown, is_inside=False)
