@@ -1,45 +1,43 @@
-"""Lines in which coroutines wait for their turn at a lock, without a thread or a connection."""
+"""Lines in which coroutines wait, without a thread or a connection, for a lock of someone's open transaction."""
 
 from __future__ import annotations
 
 import asyncio
 from collections import OrderedDict
-from collections.abc import Awaitable, Callable, Hashable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Hashable, Iterator
 from contextlib import contextmanager
 from typing import Any, TypeVar
 
 from rota._utils.clock import monotonic
-from rota.errors import StoreUnavailable
 from rota.stores.base.row_locks import Locked, Try, retry_delay
 
 T = TypeVar("T")
 
-_Name = tuple[asyncio.AbstractEventLoop, Hashable]
+_Key = tuple[asyncio.AbstractEventLoop, Hashable]
 
 
 class _Line:
-    """The unfinished calls of one event loop that need the same lock."""
+    """The unfinished calls of one event loop that need the same locks."""
 
     def __init__(self) -> None:
         self.turns: OrderedDict[asyncio.Event, None] = OrderedDict()
         """The event that wakes each call, in the order of arrival."""
+        self.is_serial = False
+        """Whether only the first call may try."""
         self._locked_since: float | None = None
         """When a call first raised `Locked`, if none has succeeded since."""
-        self._failures: list[tuple[float, StoreUnavailable]] = []
-        """The latest two calls that found the store unavailable, if none has succeeded since."""
 
     async def wait_until_first(self, turn: asyncio.Event) -> None:
         while turn is not next(iter(self.turns)):
             turn.clear()
             await turn.wait()
 
-    async def poll(self, attempt: Callable[[Try], Awaitable[T]], arrived: float) -> T:
+    async def poll(self, turn: asyncio.Event, attempt: Callable[[Try], Awaitable[T]], arrived: float) -> T:
         """Repeat `attempt` while it raises `Locked`, for as long as the database's settings allow waiting."""
-        # The timeouts of a hung server must not add up, and one lost connection must not fail a whole line.
-        if len(self._failures) == 2 and arrived < self._failures[0][0]:
-            raise self._failures[1][1]
         polls_since: float | None = None
         while True:
+            if self.is_serial:
+                await self.wait_until_first(turn)
             began = None if self._locked_since is None else max(arrived, self._locked_since)
             try:
                 result = await attempt(Try(began, again=polls_since is not None))
@@ -47,54 +45,55 @@ class _Line:
                 now = monotonic()
                 if began is not None and locked.timeout is not None and now - began >= locked.timeout:
                     raise
+                self.is_serial = True
                 if self._locked_since is None:
                     self._locked_since = now
-                if polls_since is None:
-                    polls_since = now
-                await asyncio.sleep(retry_delay(now - polls_since))
-            except StoreUnavailable as error:
-                self._failures = [*self._failures[-1:], (monotonic(), error)]
-                raise
+                if turn is next(iter(self.turns)):
+                    if polls_since is None:
+                        polls_since = now
+                    await asyncio.sleep(retry_delay(now - polls_since))
             else:
                 self._locked_since = None
-                self._failures = []
                 return result
 
 
 class Lines:
-    """Makes the calls of each line one at a time, in the order of their arrival. A cancelled call leaves its lines."""
+    """Calls run concurrently until one raises `Locked`. The calls of that line then run one at a time, in their order.
+
+    A cancelled call leaves its line.
+    """
 
     def __init__(self) -> None:
-        self._lines: dict[_Name, _Line] = {}
-        self._submitted: dict[_Name, set[asyncio.Future[Any]]] = {}
-        """The unfinished calls of `submit`."""
+        self._lines: dict[_Key, _Line] = {}
+        self._batched: dict[_Key, set[asyncio.Future[Any]]] = {}
+        """The unfinished calls that `run_batched` has passed to the batcher."""
 
-    async def run(self, names: Sequence[Hashable], attempt: Callable[[Try], Awaitable[T]]) -> T:
-        """Poll with `attempt` once the earlier calls of all these lines have ended. The first name stands for all its locks."""
+    async def run(self, name: Hashable, attempt: Callable[[Try], Awaitable[T]], *, in_order: bool = False) -> T:
+        """Poll with `attempt` in the line of this name. With `in_order`, wait for earlier calls even if nothing is locked."""
         arrived = monotonic()
-        loop = asyncio.get_running_loop()
-        with self._joined(names) as (turn, lines):
-            for name, line in lines.items():
+        key = asyncio.get_running_loop(), name
+        with self._joined(key) as (line, turn):
+            if in_order:
                 await line.wait_until_first(turn)
-                if (loop, name) in self._submitted:
-                    await asyncio.wait(self._submitted[loop, name])
-            return await lines[names[0]].poll(attempt, arrived)
+                if key in self._batched:
+                    await asyncio.wait(self._batched[key])
+            return await line.poll(turn, attempt, arrived)
 
-    async def submit(self, name: Hashable, start: Callable[[], Awaitable[T]]) -> T:
-        """Start a call in its turn. The next call of `submit` need not wait for its end, so `start` must keep their order."""
+    async def run_batched(self, name: Hashable, enqueue: Callable[[], Awaitable[T]]) -> T:
+        """Wait for the line's earlier calls of `run`, and then call `enqueue`. The batcher keeps such calls in order."""
         key = asyncio.get_running_loop(), name
         if key in self._lines:
-            with self._joined([name]) as (turn, lines):
-                await lines[name].wait_until_first(turn)
-        future = asyncio.ensure_future(start())
-        submitted = self._submitted.setdefault(key, set())
-        submitted.add(future)
+            with self._joined(key) as (line, turn):
+                await line.wait_until_first(turn)
+        future = asyncio.ensure_future(enqueue())
+        batched = self._batched.setdefault(key, set())
+        batched.add(future)
         try:
             return await future
         finally:
-            submitted.remove(future)
-            if not submitted:
-                del self._submitted[key]
+            batched.remove(future)
+            if not batched:
+                del self._batched[key]
 
     async def drain(self) -> None:
         """Wait until this event loop's present calls have left their lines."""
@@ -106,19 +105,16 @@ class Lines:
                     await asyncio.sleep(retry_delay(0))
 
     @contextmanager
-    def _joined(self, names: Sequence[Hashable]) -> Iterator[tuple[asyncio.Event, dict[Hashable, _Line]]]:
-        """Join all these lines at once, so that no two calls wait for each other."""
-        loop = asyncio.get_running_loop()
+    def _joined(self, key: _Key) -> Iterator[tuple[_Line, asyncio.Event]]:
+        loop, _ = key
+        line = self._lines.setdefault(key, _Line())
         turn = asyncio.Event()
-        lines = {name: self._lines.setdefault((loop, name), _Line()) for name in names}
-        for line in lines.values():
-            line.turns[turn] = None
+        line.turns[turn] = None
         try:
-            yield turn, lines
+            yield line, turn
         finally:
-            for name, line in lines.items():
-                del line.turns[turn]
-                if not line.turns:
-                    del self._lines[loop, name]
-                elif not loop.is_closed():  # the garbage collector also ends the calls of a closed loop
-                    next(iter(line.turns)).set()
+            del line.turns[turn]
+            if not line.turns:
+                del self._lines[key]
+            elif not loop.is_closed():  # the garbage collector also ends the calls of a closed loop
+                next(iter(line.turns)).set()

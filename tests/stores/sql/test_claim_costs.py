@@ -65,7 +65,7 @@ def test_a_claim_from_postgres_reads_few_rows_beyond_its_jobs(postgres_server: P
 
 
 def test_a_claim_under_limits_reads_few_rows_beyond_its_jobs(postgres_server: PostgresServer) -> None:
-    """Also where a thousand jobs are held, and a thousand run under the same limit."""
+    """The bound holds with 1,000 held jobs, and 1,000 running ones under the same limit."""
     with postgres_server.schema() as url:
         store = open_store(url)
         worker = fill(store)

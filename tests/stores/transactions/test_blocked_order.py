@@ -26,7 +26,6 @@ async def debounce(app, task, n, way):
     else:
         async with app.together():
             await debounced.aenqueue(n)
-            await app.named("other").using(key=f"k{n}", queue="other").aenqueue()
 
 
 ALL, FIRST, LAST = [2, 3, 5], [2], [5]
@@ -38,6 +37,7 @@ CALLS = {
     "debounce, many": (lambda app, task, n: debounce(app, task, n, 1), LAST),
     "debounce, single last": (lambda app, task, n: debounce(app, task, n, (n + 1) % 3), LAST),
     "debounce, together last": (lambda app, task, n: debounce(app, task, n, n % 3), LAST),
+    "declared debounce, many": (lambda app, task, n: app.tasks["declared"].aenqueue_many([(n,)]), LAST),
     "sequence": (lambda app, task, n: task.using(sequence="s").aenqueue(n), ALL),
     "sequence, many": (lambda app, task, n: task.using(sequence="s").aenqueue_many([(n,)]), ALL),
     "post to key": (lambda app, task, n: task.using(key="k").apost("m", n), ALL),
@@ -62,6 +62,7 @@ class Scene:
     def __init__(self, app, kind, monkeypatch):
         self.app, self.kind, self.ran, self.calls = app, kind, [], {}
         self.task = app.task(name="t")(lambda n=0: self.ran.append(n))
+        app.task(name="declared", key=lambda n: "k", replace=True)(lambda n: self.ran.append(n))
         app.migrate()
         if kind in ("post", "signal"):
             self.task.enqueue()
@@ -72,11 +73,12 @@ class Scene:
     def write(self, n):
         return CALLS[self.kind][0](self.app, self.task, n)
 
-    async def start(self):
+    async def start(self, is_blocked):
         for n in range(1, 7):
             self.arrivals.clear()
             self.calls[n] = asyncio.ensure_future(self.write(n))
-            await until(lambda: any(not options or options.get("in_lines") for options in self.arrivals))
+            await until(lambda: any(not options or options.get("line") for options in self.arrivals))
+            await until(is_blocked)
 
     def cancel(self):
         for n in (6, 4, 1):
@@ -88,7 +90,7 @@ class Scene:
 
     def effects(self):
         if "post" not in self.kind and self.kind != "signal":
-            self.app.drain(queues=["default"])
+            self.app.drain()
             return self.ran
         [job] = self.app.jobs()
         links = self.app.store.links(job.id, 10) if self.kind == "signal" else self.app.store.unread_messages(job.id, 10)
@@ -105,8 +107,7 @@ def test_calls_that_wait_for_a_row_lock(postgres_server, kind, monkeypatch):
         async with await psycopg.AsyncConnection.connect(conninfo_of(url)) as own:
             with app.within(own):
                 await scene.write(0)
-            await scene.start()
-            await until(lambda: key_polls or app.store._waiting.locked())
+            await scene.start(lambda: key_polls or app.store._waiting.locked())
             scene.cancel()
             key_polls.clear()
             line_polls.clear()
@@ -124,12 +125,13 @@ def test_calls_that_wait_for_a_row_lock(postgres_server, kind, monkeypatch):
 def test_calls_that_wait_for_sqlites_lock(tmp_path, kind, monkeypatch):
     monkeypatch.setattr(engine, "BRIEF_WAIT", 0)
     polls = record_calls(monkeypatch, engine, "check_not_withdrawn", [])
+    waiting_threads = record_calls(monkeypatch, engine.lock_waits, "acquire", [])
 
     async def main():
         with closing(sqlite3.connect(tmp_path / "jobs.db")) as own:
             own.execute("begin immediate")
-            await scene.start()
-            await until(lambda: polls)
+            await scene.start(lambda: polls)
+            await until(lambda: kind not in ("sequence", "post to key") or len(waiting_threads) == 5)
             scene.cancel()
             polls.clear()
             await until(lambda: len(polls) > 1)
@@ -138,4 +140,4 @@ def test_calls_that_wait_for_sqlites_lock(tmp_path, kind, monkeypatch):
     with Rota(f"sqlite:///{tmp_path / 'jobs.db'}") as app:
         scene = Scene(app, kind, monkeypatch)
         asyncio.run(main())
-        assert scene.effects() == CALLS[kind][1]
+        assert sorted(scene.effects()) == CALLS[kind][1]  # a sequence's calls wait in threads, which have no order

@@ -120,7 +120,7 @@ def test_the_calls_of_a_line_get_their_turns_in_order_and_a_cancelled_call_gets_
                 raise Locked("locked")
             stored.append(n)
 
-        calls = [asyncio.ensure_future(waiting.run(["s"], partial(attempt, n))) for n in range(5)]
+        calls = [asyncio.ensure_future(waiting.run("s", partial(attempt, n))) for n in range(5)]
         await polled.wait()
         calls.pop(0).cancel()
         calls.pop(1).cancel()
@@ -147,29 +147,38 @@ def test_the_next_call_of_a_line_starts_over_instead_of_polling_slowly(monkeypat
 
     async def main() -> None:
         waiting = lines.Lines()
-        await asyncio.gather(*(waiting.run(["s"], partial(attempt, name)) for name in tries))
+        await asyncio.gather(*(waiting.run("s", partial(attempt, name)) for name in tries))
 
     asyncio.run(main())
     assert tries == {"first": [False, True, True], "next": [False, True, True]}
     assert set(waits) == {0}
 
 
-def test_two_failures_in_a_row_fail_the_calls_that_waited_through_both() -> None:
-    tried: list[int] = []
+def test_the_calls_of_a_line_run_together_while_nothing_is_locked() -> None:
+    async def main() -> None:
+        waiting, together = lines.Lines(), asyncio.Barrier(3)
+        await asyncio.wait_for(asyncio.gather(*(waiting.run("s", lambda _: together.wait()) for _ in range(3))), 20)
 
-    async def attempt(n: int, this_try: Try) -> None:
-        tried.append(n)
-        await asyncio.sleep(0.001)
-        if n != 1:
-            raise StoreUnavailable("no reply")
+    asyncio.run(main())
 
-    async def main() -> list[bool]:
-        waiting = lines.Lines()
-        ended = await asyncio.gather(*(waiting.run(["s"], partial(attempt, n)) for n in range(6)), return_exceptions=True)
-        return [isinstance(each, StoreUnavailable) for each in ended]
 
-    assert asyncio.run(main()) == [True, False, True, True, True, True]
-    assert tried == [0, 1, 2, 3]
+def test_a_debounce_does_not_wait_for_a_call_that_needs_another_lock_too(app: Rota, url: str) -> None:
+    locked, free = (app.named("t").using(key=key, replace=True) for key in ("a", "b"))
+
+    async def both() -> None:
+        async with app.together():
+            await locked.aenqueue()
+            await free.aenqueue()
+
+    async def main() -> None:
+        with psycopg.connect(conninfo_of(url)) as own:
+            locked.using(connection=own).enqueue()
+            waiter = asyncio.ensure_future(both())
+            await asyncio.to_thread(eventually, app.store._waiting.locked)
+            await asyncio.wait_for(free.aenqueue(), 20)
+        await waiter
+
+    asyncio.run(main())
 
 
 def test_the_wait_for_a_thread_does_not_count_as_a_wait_for_the_lock(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -183,7 +192,7 @@ def test_the_wait_for_a_thread_does_not_count_as_a_wait_for_the_lock(monkeypatch
             return "stored"
         raise Locked("locked", timeout=2)
 
-    assert asyncio.run(lines.Lines().run(["s"], attempt)) == "stored"
+    assert asyncio.run(lines.Lines().run("s", attempt)) == "stored"
 
 
 def test_closing_the_app_waits_for_the_enqueues_that_wait_for_a_lock(app: Rota, url: str) -> None:

@@ -63,7 +63,7 @@ class NewStep:
     def postpone(self) -> None:
         """Note that the step is saved only later, with the task's block or transaction.
 
-        The step gives up its turn among concurrent steps, because those before it may be waiting for its transaction.
+        Earlier steps may be waiting for this step's transaction, so it no longer keeps its place in their order.
         """
         self._journal.postpone(self._call.step)
         if not self._is_postponed:

@@ -297,8 +297,14 @@ class FileEngine:
         if self.is_writer:  # it would deadlock, and block all other processes
             raise nested_write_error(self.path)
         lock = self._writing
-        lock_waits.acquire(lock)
+        was_blocked = False
+        if not lock.acquire(blocking=False):
+            began = monotonic()
+            lock_waits.acquire(lock)
+            was_blocked = monotonic() - began >= BRIEF_WAIT
         try:
+            if was_blocked:
+                check_not_withdrawn()
             with self._errors:
                 writer = self._require_open(self._writer)
                 self._writer_thread = threading.get_ident()

@@ -8,7 +8,7 @@ from typing import Any
 import click
 
 from rota._utils.formats import plural
-from rota.admin.failures import FailureGroup, folds, groups_among
+from rota.admin.failures import FailureGroup, groups_among, should_fold
 from rota.admin.search import all_matches
 from rota.cli.commands.jobs.filters import filter_options, given_filters, search_of
 from rota.cli.loader.options import app_or_url_options, open_existing_app
@@ -55,7 +55,7 @@ def failures(ctx: click.Context, /, every_message: bool, as_json: bool, **_: Any
     app = open_existing_app(ctx)
     search = search_of(app, filters | {"failing": True})
     rows = all_matches(previews(app._core.callers_store), search, now=app.now(), redactor=redactor_of(app))
-    groups = groups_among(app.store, rows, redactor_of(app), fold=folds(search) and not every_message)
+    groups = groups_among(app.store, rows, redactor_of(app), fold=should_fold(search) and not every_message)
     if as_json:
         names = ("id", "task", "error_type", "message", "jobs", "retrying", "sample_id", "messages")
         write_json({"failures": [{name: getattr(group, name) for name in names} for group in groups]})
