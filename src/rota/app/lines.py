@@ -2,38 +2,42 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Hashable, Iterator
 from contextlib import contextmanager
-from typing import Any, TypeVar
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from rota._utils.clock import monotonic
 from rota.stores.base.row_locks import Locked, Try, retry_delay
 
-T = TypeVar("T")
+if TYPE_CHECKING:  # a worker loads this module at its start, and may never need asyncio
+    from asyncio import AbstractEventLoop, Event, Future
 
-_Key = tuple[asyncio.AbstractEventLoop, Hashable]
+    _Key = tuple[AbstractEventLoop, Hashable]
+
+T = TypeVar("T")
 
 
 class _Line:
     """The unfinished calls of one event loop that need the same locks."""
 
     def __init__(self) -> None:
-        self.turns: OrderedDict[asyncio.Event, None] = OrderedDict()
+        self.turns: OrderedDict[Event, None] = OrderedDict()
         """The event that wakes each call, in the order of arrival."""
         self.is_serial = False
         """Whether only the first call may try."""
         self._locked_since: float | None = None
         """When a call first raised `Locked`, if none has succeeded since."""
 
-    async def wait_until_first(self, turn: asyncio.Event) -> None:
+    async def wait_until_first(self, turn: Event) -> None:
         while turn is not next(iter(self.turns)):
             turn.clear()
             await turn.wait()
 
-    async def poll(self, turn: asyncio.Event, attempt: Callable[[Try], Awaitable[T]], arrived: float) -> T:
+    async def poll(self, turn: Event, attempt: Callable[[Try], Awaitable[T]], arrived: float) -> T:
         """Repeat `attempt` while it raises `Locked`, for as long as the database's settings allow waiting."""
+        import asyncio
+
         polls_since: float | None = None
         while True:
             if self.is_serial:
@@ -65,11 +69,13 @@ class Lines:
 
     def __init__(self) -> None:
         self._lines: dict[_Key, _Line] = {}
-        self._batched: dict[_Key, set[asyncio.Future[Any]]] = {}
+        self._batched: dict[_Key, set[Future[Any]]] = {}
         """The unfinished calls that `run_batched` has passed to the batcher."""
 
     async def run(self, name: Hashable, attempt: Callable[[Try], Awaitable[T]], *, in_order: bool = False) -> T:
         """Poll with `attempt` in the line of this name. With `in_order`, wait for earlier calls even if nothing is locked."""
+        import asyncio
+
         arrived = monotonic()
         key = asyncio.get_running_loop(), name
         with self._joined(key) as (line, turn):
@@ -81,6 +87,8 @@ class Lines:
 
     async def run_batched(self, name: Hashable, enqueue: Callable[[], Awaitable[T]]) -> T:
         """Wait for the line's earlier calls of `run`, and then call `enqueue`. The batcher keeps such calls in order."""
+        import asyncio
+
         key = asyncio.get_running_loop(), name
         if key in self._lines:
             with self._joined(key) as (line, turn):
@@ -97,6 +105,8 @@ class Lines:
 
     async def drain(self) -> None:
         """Wait until this event loop's present calls have left their lines."""
+        import asyncio
+
         loop = asyncio.get_running_loop()
         for (its_loop, _), line in list(self._lines.items()):
             if its_loop is loop:
@@ -105,7 +115,9 @@ class Lines:
                     await asyncio.sleep(retry_delay(0))
 
     @contextmanager
-    def _joined(self, key: _Key) -> Iterator[tuple[_Line, asyncio.Event]]:
+    def _joined(self, key: _Key) -> Iterator[tuple[_Line, Event]]:
+        import asyncio
+
         loop, _ = key
         line = self._lines.setdefault(key, _Line())
         turn = asyncio.Event()
