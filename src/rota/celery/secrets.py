@@ -88,8 +88,9 @@ def _names(task: Any, shortest: int, longest: int, keywords: frozenset[str], pre
     required = sum(each.default is each.empty and each.name not in keywords for each in fixed)
     least = prepended if has_rest else min(prepended, len(names) - longest)
     most = max(prepended, required - shortest)
+    count = min(longest, len(names)) if has_rest else longest
     chosen = []
-    for at in range(min(longest, len(names)) if has_rest else longest):
+    for at in range(count):
         possible = names[max(0, at + least) : at + most + 1] or names[-1:]
         secret = [name for name in possible if _redactor.is_secret(name, 0)]
         chosen.append(UNSURE + secret[0] if secret and secret != possible else possible[0])

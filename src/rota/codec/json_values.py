@@ -129,7 +129,7 @@ def _least_size(value: Any, known: dict[int, tuple[int, object]], repeats: list[
         return repeats[-1]
     known[key] = 0, value  # it may contain itself, and it keeps its id from being used again
     size = 1
-    for part in value if type(value) is list else _parts(value):
+    for part in _parts(value):
         if type(part) is str:
             size += len(part) + 2
         elif type(part) in SCALARS:
@@ -142,6 +142,8 @@ def _least_size(value: Any, known: dict[int, tuple[int, object]], repeats: list[
 
 def _parts(value: Any) -> Iterable[Any]:
     """Return the parts that are certain to be stored."""
+    if type(value) is list:
+        return value
     if type(value) is dict:
         return *value, *value.values()
     if REGISTERED and registration_of(value):

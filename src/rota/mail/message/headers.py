@@ -137,7 +137,8 @@ def check_headers(part: Message, may_repeat: bool) -> None:
             raise MessageRefused(f"{brief(name)} is not a valid header name: use ASCII without spaces or colons")
         # A parsed message keeps its folds, which are valid. Any other line break is ambiguous and is rejected.
         unfolded = _FOLD.sub("", str(raw))
-        for value in (unfolded, _decoded(part, name, unfolded if type(raw) is str else raw)):
+        decoded = _decoded(part, name, unfolded if type(raw) is str else raw)
+        for value in (unfolded, decoded):
             check_text(name, value)
             if len(value) > _MAX_HEADER_LENGTH and name.lower() not in _ADDRESSES | _RESENT:
                 raise MessageRefused(f"{name}: the header has {len(value):,} characters; the maximum is {_MAX_HEADER_LENGTH:,}")

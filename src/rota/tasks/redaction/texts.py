@@ -203,8 +203,10 @@ def _url_passwords(text: str) -> list[Span]:
 
 def _url_secrets(redactor: Redactor, text: str) -> list[Span]:
     spans = _url_passwords(text)
+    if "=" not in text:
+        return _merged(spans)
     end = 0
-    for parameter in _PARAMETER.finditer(text) if "=" in text else ():
+    for parameter in _PARAMETER.finditer(text):
         name = unquote(parameter[1])
         if parameter.start() < end or not redactor.is_secret(name, _LONG_VALUE) or DESCRIPTION.search(letters_of(name)):
             continue
