@@ -13,6 +13,7 @@ from sentry_sdk.integrations.logging import LoggingIntegration
 from sentry_sdk.transport import Transport
 
 from rota import Rota, current_job
+from rota._utils.clock import monotonic
 from rota.mail import Mailer, compose
 
 
@@ -41,6 +42,8 @@ if os.environ["SENTRY_INSTRUMENT"]:
 
     instrument(app)
 
+failures_are_stored = threading.Event()
+
 
 def set_sentry_scope(who):
     sentry_sdk.set_user({"id": who})
@@ -66,11 +69,14 @@ async def coroutine(who: str, password: str) -> None:
     raise ValueError("wrong")
 
 
-@app.task(name="overdue", timeout=0.3, max_attempts=1)
+@app.task(name="overdue", timeout=3600, max_attempts=1)
 def overdue(who: str, password: str) -> None:
+    """Time out when the scope is set, and hang until the failure is stored: an earlier return would be a success."""
     set_sentry_scope(who)
-    while current_job()._attempt.ended is None:
-        threading.Event().wait(0.02)
+    attempt = current_job()._attempt
+    attempt.extend_deadline(monotonic())
+    attempt.monitor.watch(attempt)
+    failures_are_stored.wait()
 
 
 def send_mail():
@@ -138,5 +144,6 @@ def main():
         print(sentry_sdk.get_traceparent())
         for job in [task.enqueue(task.name, "hunter" + "2!") for task in (thread, isolated, coroutine, overdue)]:
             job.wait(60)
+        failures_are_stored.set()
         if os.environ["SENTRY_INSTRUMENT"]:
             isolated.enqueue("ignored", "").wait(60)
