@@ -23,7 +23,9 @@ from support.stores import fresh_url
 from support.workers import eventually
 
 ROOT = Path(__file__).parent.parent
-[TRACING] = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]["tracing"]
+EXTRAS = tomllib.loads((ROOT / "pyproject.toml").read_text("utf-8"))["project"]["optional-dependencies"]
+del EXTRAS["pydantic-ai"]  # it needs a newer OpenTelemetry than the lowest of `tracing`
+[TRACING] = EXTRAS["tracing"]
 TRACING_BOUND = TRACING.partition(">=")[2]
 pytestmark = [pytest.mark.full, pytest.mark.timeout(600)]
 
@@ -37,12 +39,13 @@ def run(*command: str | Path, **options: Any) -> str:
 
 @pytest.fixture(scope="session")
 def environment(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
-    """The `bin` directory of a new virtual environment with Rota, all its extras and nothing else."""
+    """The `bin` directory of a new virtual environment with Rota, these extras and nothing else."""
     folder = tmp_path_factory.mktemp("lowest")
     run(*UV, "venv", "--python", sys.executable, folder)
     # Only requirements that uv reads from the file count as direct: those of a package to install get their highest versions.
     install = (*UV, "pip", "install", "--python", folder / "bin" / "python")
-    run(*install, "--resolution", "lowest-direct", "--all-extras", "--requirements", ROOT / "pyproject.toml", cwd=folder)
+    extras = [f"--extra={name}" for name in EXTRAS]
+    run(*install, "--resolution", "lowest-direct", *extras, "--requirements", ROOT / "pyproject.toml", cwd=folder)
     run(*install, "--no-deps", ROOT, cwd=folder)
     yield folder / "bin"
     shutil.rmtree(folder)
@@ -97,7 +100,7 @@ def project(environment: Path, request: pytest.FixtureRequest, tmp_path: Path) -
 
 def test_each_installed_version_is_at_its_lower_bound(environment: Path) -> None:
     declared = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
-    extras = [line for lines in declared["optional-dependencies"].values() for line in lines]
+    extras = [line for lines in EXTRAS.values() for line in lines]
     for requirement in map(Requirement, [*declared["dependencies"], *extras]):
         if requirement.name == "rota" or (requirement.marker and not requirement.marker.evaluate()):
             continue

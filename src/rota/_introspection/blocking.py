@@ -32,7 +32,10 @@ _JOINS = {
     ("pydantic_ai.agent", "_WrapRunHandoff.do_run"): "self.run_done",  # set by the branch that runs the agent
 }
 """The coroutines that wait for futures, each with the variable that holds those."""
-_RELAYS = {("pydantic_ai._tool_execution", "_iter_completed_or_buffered"): "signal_wait"}
+_RELAYS = {
+    ("pydantic_ai._tool_execution", "_iter_completed_or_buffered"): "signal_wait",
+    ("pydantic_ai._tool_execution", "_iter_buffered_once_waiting"): "signal_wait",
+}
 """The coroutines that hold a task which only other branches can wake."""
 _THREAD_JOINS = {
     ("concurrent.futures._base", "Future.result"): "self",

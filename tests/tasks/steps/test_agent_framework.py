@@ -12,7 +12,7 @@ pytestmark = pytest.mark.slow
 @pytest.mark.parametrize("approvals", [("refund", "voucher"), ("voucher", "refund")], ids="-".join)
 @pytest.mark.full(unless="^voucher")
 def test_parallel_tools_beside_two_approvals_each_act_once(memory, approvals):
-    from pydantic_ai import Agent  # the quick tier collects this file without it
+    from pydantic_ai import Agent  # slow to import, and the quick tier collects this file
     from pydantic_ai.messages import ModelResponse, TextPart, ToolCallPart
     from pydantic_ai.models.function import FunctionModel
 
