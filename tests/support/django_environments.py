@@ -77,7 +77,7 @@ def upstream_tests(name: str) -> Path:
 def _make(folder: Path, base: Path, name: str) -> Path:
     _run(*UV, "venv", "--relocatable", "--python", base, folder)
     # The `django` extra would add the backport to every environment.
-    rota = f"{ROOT}[{','.join(extra for extra in _EXTRAS if extra not in ('celery', 'django'))}]"
+    rota = f"{ROOT}[{','.join(extra for extra in _EXTRAS if extra not in ('celery', 'django', 'pydantic-ai'))}]"
     install = (*UV, "pip", "install", "--python", folder / "bin" / "python")
     _run(*install, "--editable", rota, *ENVIRONMENTS[name])
     return folder
