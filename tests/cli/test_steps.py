@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from contextlib import suppress
+from datetime import datetime
 from pathlib import Path
 from shutil import copyfile
 
@@ -27,6 +29,14 @@ def url(tmp_path: Path, sqlite_tables: Path) -> str:
 def orders(url: str) -> Iterator[Orders]:
     with Rota(url) as app:
         yield Orders(app)
+
+
+def test_a_step_is_shown_with_its_times(orders: Orders, call: Call) -> None:
+    job = orders.app.task(lambda: current_job().step("count", len, "ab"), name="count").enqueue()
+    orders.app.drain()
+    [saved], [shown] = job.steps(), call.json("jobs", "show", job.id)["steps"]
+    assert (datetime.fromisoformat(shown["ended_at"]), shown["took"]) == (saved.ended_at, saved.took)
+    assert re.search(r"count = 2  \(took .+, ended 20", call.result("jobs", "show", job.id).stdout)
 
 
 def test_messages_are_posted_checked_and_shown(orders: Orders, call: Call) -> None:

@@ -52,6 +52,8 @@ def step_record(step: SavedStep) -> Record:
         "value": decode_payload(step.value),
         "until": iso_timestamp(step.until),
         "jobs": waiting_record(step.jobs),
+        "ended_at": iso_timestamp(step.ended_at),
+        "took": to_seconds(step.took),
     } | ({} if step.error is None else {"error": step.error})
 
 

@@ -12,7 +12,7 @@ from starlette.requests import Request
 from rota.errors import ConfigError
 
 Action = Literal["enqueue", "read", "list", "signal", "cancel", "retry", "monitor"]
-"""`read` covers one job and its events, `signal` also messages, and `monitor` queues, health and explanations."""
+"""`read` covers one job and its events, `signal` also messages, and `monitor` queues, health, explanations and steps."""
 ACTIONS: tuple[Action, ...] = get_args(Action)
 
 SCOPED_OPTIONS = ("key", "sequence", "fair", "after")

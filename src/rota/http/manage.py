@@ -14,9 +14,10 @@ from starlette.responses import Response
 
 from rota.admin.audit import Recorder
 from rota.admin.bulk import BulkChange, Change
-from rota.admin.records import problems_record, queue_record
+from rota.admin.records import problems_record, queue_record, step_record
 from rota.admin.search import Search, search_jobs
 from rota.admin.steps.shown import ShownSteps
+from rota.admin.steps.waits import steps_of
 from rota.errors import MoveRefused
 from rota.http.context import SOURCE, Context, respond
 from rota.http.scopes import owner_name, scoped_name
@@ -86,6 +87,22 @@ def _own_jobs(context: Context, query: ListQuery) -> Response:
             break
     last = rows[query.limit - 1].id if len(rows) > query.limit else None
     return respond({"jobs": [context.shown(row) for row in rows[: query.limit]], "next": last})
+
+
+async def steps(context: Context) -> Response:
+    """Values and errors are left out, because a grant to read a job's result does not extend to its inner workings."""
+    context.require("monitor")
+    row = (await context.job("read")).row
+
+    def read() -> Response:
+        app = context.app
+        saved, earlier = steps_of(app.store, row, now=app.now())
+        shown = ShownSteps(app.store, row.id, context.secrets(row))
+        records = [step_record(replace(step, name=shown.name(step.name), value=None)) for step in saved]
+        listed = [{key: each[key] for key in ("name", "kind", "ended_at", "took")} for each in records]
+        return respond({"steps": listed, "earlier": earlier})
+
+    return await run_in_threadpool(read)
 
 
 async def queues(context: Context) -> Response:

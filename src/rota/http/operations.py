@@ -14,7 +14,7 @@ from rota.http.enqueue import MAX_CALLS
 from rota.http.follow import MAX_NAMES, MAX_WAIT
 from rota.http.idempotency import MAX_LENGTH
 from rota.http.option_schemas import ID, NAME
-from rota.http.schemas import ANY, BOOLEAN, INTEGER, NUMBER, TEXT, array, nullable, record, ref
+from rota.http.schemas import ANY, BOOLEAN, INTEGER, NUMBER, TEXT, TIME, array, nullable, record, ref
 
 Operation = dict[str, Any]
 _ALWAYS = (401, 403, 501, 503)
@@ -144,6 +144,11 @@ _CANCEL = _operation("cancel_job", "Cancel a job", _JOB, (404, 409, 422), [_ID])
 _RETRY = _operation("retry_job", "Retry a job", _JOB, (404, 409, 422), [_ID, *_query(manage.RetryQuery)])
 _EXPLANATION = _json("Why it waits.", record(sentences=array(TEXT), ahead=nullable(INTEGER)))
 _EXPLAIN = _operation("explain_job", "Explain a job; also needs read", {200: _EXPLANATION}, (404, 422), [_ID])
+_STEP = record(name=TEXT, kind=TEXT, ended_at=nullable(TIME), took=nullable(NUMBER))
+_LAST_STEPS = _json(
+    "The last steps, oldest first, and the number of earlier ones.", record(steps=array(_STEP), earlier=INTEGER)
+)
+_STEPS = _operation("list_steps", "List the times of a job's steps; also needs read", {200: _LAST_STEPS}, (404, 422), [_ID])
 _QUEUES = _operation("list_queues", "List the queues", {200: _json("The queues.", record(queues=array(ref("Queue"))))})
 _HEALTH = _operation(
     "check_health", "Run the health check", {200: _json("What it found.", ref("Health"))}, (422,), _query(manage.HealthQuery)
@@ -158,6 +163,7 @@ OPERATIONS: list[tuple[str, str, Action, Operation]] = [
     ("post", "/v1/jobs/{id}/cancel", "cancel", _CANCEL),
     ("post", "/v1/jobs/{id}/retry", "retry", _RETRY),
     ("get", "/v1/jobs/{id}/explanation", "monitor", _EXPLAIN),
+    ("get", "/v1/jobs/{id}/steps", "monitor", _STEPS),
     ("get", "/v1/queues", "monitor", _QUEUES),
     ("get", "/v1/health", "monitor", _HEALTH),
 ]

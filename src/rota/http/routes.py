@@ -17,6 +17,7 @@ ROUTES: list[tuple[str, str, View]] = [
     ("GET", "/v1/jobs/{id}", follow.get),
     ("GET", "/v1/jobs/{id}/events", follow.events),
     ("GET", "/v1/jobs/{id}/explanation", manage.explanation),
+    ("GET", "/v1/jobs/{id}/steps", manage.steps),
     ("GET", "/v1/jobs", manage.jobs),
     ("POST", "/v1/jobs/{id}/cancel", manage.cancel),
     ("POST", "/v1/jobs/{id}/retry", manage.retry),

@@ -52,6 +52,17 @@ class Link(Struct, frozen=True, gc=False):
     """Why the parent did not succeed."""
     arrival: Micros | None = None
     """When a signal or message arrived, by the store's clock, if that is recorded. It rises within a job."""
+    started_at: Micros | None = None
+    """When a step's function was called or its wait began. Only `dump`, and `steps` with `times`, return this and `took`."""
+    took: Micros | None = None
+    """How long a step's function ran."""
+
+
+Timing = tuple[Micros | None, Micros | None]
+"""A step's `Link.started_at` and `Link.took`."""
+NO_TIMING: Timing = (None, None)
+StepEntry = tuple[str, str, Timing]
+"""The name, result and timing of a step to save."""
 
 
 @like_dataclass

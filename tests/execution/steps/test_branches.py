@@ -102,7 +102,7 @@ class Job:
 
     @property
     def warnings(self):
-        return [text for _, text in self.parts.journal.unwritten() if "message" in text]
+        return [text for _, text, _ in self.parts.journal.unwritten() if "message" in text]
 
     @property
     def suspension(self):
@@ -369,7 +369,7 @@ def test_a_step_that_comes_too_late_gets_another_run_only_if_a_wait_of_another_b
     job.branches.suspend(job.enter("wait", flows["waiter"]), suspend := halt())
     with pytest.raises(Suspend):
         job.branches.refuse(job.enter("late", flows[caller]), suspend)
-    is_expected = any("late" in text for _, text in job.parts.journal.unwritten())
+    is_expected = any("late" in text for _, text, _ in job.parts.journal.unwritten())
     assert ("too late" in str(job.branches.last_halt()), is_expected, job.warnings) == (runs_again, runs_again, [])
 
 

@@ -20,7 +20,7 @@ def test_caught_errors_join_a_transaction_only_if_that_locks_the_store(parts, lo
     run.journal.mark("", Mark(seconds=1))
     call = run.call("refund")
     call.is_locked = locked
-    assert new_step(run, call).links == [*[error] * locked, ("refund", "7")]
+    assert [entry[:2] for entry in new_step(run, call).links] == [*[error] * locked, ("refund", "7")]
 
 
 def test_a_postponed_step_takes_one_turn(parts):
@@ -28,4 +28,4 @@ def test_a_postponed_step_takes_one_turn(parts):
     step = new_step(run, run.call("book"))
     step.postpone()
     step.postpone()
-    assert [step_of(name) for name, _ in run.journal.unwritten()].count("book") == 1
+    assert [step_of(name) for name, _, _ in run.journal.unwritten()].count("book") == 1

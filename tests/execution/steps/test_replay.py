@@ -53,7 +53,7 @@ def test_a_beginning_is_recorded_once(parts):
     with second.running(second.call("slow")):
         second.replay.leave(second.call("fast"))
         second.complete("new")
-    assert [name for name, _ in second.journal.unwritten()] == ["new"]
+    assert [name for name, _, _ in second.journal.unwritten()] == ["new"]
 
 
 def test_steps_from_before_the_run_was_concurrent_get_no_beginning(parts):

@@ -3,6 +3,7 @@
 import asyncio
 from dataclasses import dataclass
 from datetime import timedelta
+from unittest.mock import ANY
 
 import pytest
 
@@ -54,7 +55,7 @@ def test_the_first_signal_is_received_with_its_type(app, early):
         assert job.steps() == [Step("approval", "signal", pending=True)]
     assert (job.signal("approval", Decision(ok=True)), app.signal(job.id, "approval", {"ok": False})) == (True, False)
     app.drain()
-    assert (job.result(), job.steps()) == (True, [Step("approval", "signal", {"ok": True})])
+    assert (job.result(), job.steps()) == (True, [Step("approval", "signal", {"ok": True}, ended_at=ANY, took=ANY)])
     with pytest.raises(MoveRefused, match="has finished"):
         job.signal("approval")
 

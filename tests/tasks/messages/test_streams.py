@@ -6,6 +6,7 @@ from contextlib import ExitStack
 from datetime import date
 
 import pytest
+from msgspec.structs import replace
 
 from rota import Abandon, ConfigError, JobNotFound, ResultError, Rota, Step, current_job
 from rota.tasks.streams import StreamReader
@@ -38,7 +39,8 @@ def test_steps_are_visible_to_handles_hooks_and_followers(app):
     undo.using(after=job, when="ended").enqueue()
     app.drain()
     steps = [Step("book", "step", {"room": 7}), Step("pay", "error", error="ValueError: declined"), Step("note", "step")]
-    assert [*seen, asyncio.run(job.asteps())] == [steps] * 3
+    assert [replace(step, ended_at=None, took=None) for step in job.steps()] == steps
+    assert [*seen, asyncio.run(job.asteps())] == [job.steps()] * 3
 
 
 def test_a_reader_gets_each_item_while_the_job_runs_and_ends_with_it(app):

@@ -12,7 +12,7 @@ from rota._utils.clock import Micros
 from rota.errors import JobNotFound, NotSupported
 from rota.model import AFTER, JobRow, Link, NewJob, State, Waiting
 from rota.model.jobs import Envelope
-from rota.model.workflows import Appended
+from rota.model.workflows import NO_TIMING, Appended, Timing
 from rota.rules.steps.names import INBOX, STREAM, tag_of
 
 _MAX_OUTCOMES = 100_000
@@ -85,7 +85,7 @@ class EagerWorkflows:
         links = (link for link in self._links.get(job, ()) if (link.name, link.n) in wanted)
         return [link for link in links if len((link.result or "").encode()) <= max_bytes]
 
-    def steps(self, job: str) -> list[Link]:
+    def steps(self, job: str, times: bool = False) -> list[Link]:
         return [link for link in self._links.get(job, ()) if link.parent is None and not link.n]
 
     def followers(self, parent: str, limit: int, after: str | None = None) -> list[str]:
@@ -110,11 +110,13 @@ class EagerWorkflows:
         result: str | None,
         children: Sequence[NewJob] = (),
         now: Micros | None = None,
+        timing: Timing = NO_TIMING,
     ) -> Appended:
         if job not in self._running:
             return Appended.LOST
         links = self._links[job]
-        links.append(Link(job, name, 0, outcome=State.SUCCEEDED, result=result))
+        started_at, took = timing
+        links.append(Link(job, name, 0, outcome=State.SUCCEEDED, result=result, started_at=started_at, took=took))
         for n, child in enumerate(children, 1):
             self._run(child)
             links.append(self._link(job, name, n, child.id, strict=False, output=True))

@@ -11,7 +11,7 @@ from rota.execution.steps.values import decode_value, encode_value
 from rota.execution.steps.waits import MIN_SLEEP
 from rota.model import Link
 from rota.model.control import Suspend
-from rota.model.workflows import Joined
+from rota.model.workflows import Joined, StepEntry
 from rota.rules.steps.names import ERROR, tag_of
 from rota.stores.base.steps import has_links
 
@@ -48,16 +48,16 @@ class NewStep:
         return self._run.claim
 
     @property
-    def entry(self) -> tuple[str, str]:
-        return self._name, self._text
+    def entry(self) -> StepEntry:
+        return self._name, self._text, self._call.timing
 
     @property
-    def links(self) -> list[tuple[str, str]]:
-        """The stored names and texts of the journal entries to write in the task's transaction."""
+    def links(self) -> list[StepEntry]:
+        """The journal entries to write in the task's transaction."""
         if not self._call.is_locked:
             return [self.entry]
         # The transaction locks the store, so the journal cannot write the errors that the task has caught.
-        errors = [(name, text) for name, text in self._journal.unwritten() if tag_of(name) == ERROR]
+        errors = [(name, text, timing) for name, text, timing in self._journal.unwritten() if tag_of(name) == ERROR]
         return [*errors, self.entry]
 
     def postpone(self) -> None:
@@ -105,5 +105,5 @@ class NewStep:
         run.persist(read)  # retries while the store is unavailable
         if found:
             run.read_set.advance(known, link)
-            self._journal.note_committed(*self.entry)
+            self._journal.note_committed(self._name, self._text)
         return found

@@ -497,6 +497,10 @@ create table rota_links (
     changed_by bigint default pg_current_xact_id()::text::bigint,
     -- When a signal or message arrived. It rises within a job, even if the clock does not.
     arrival bigint,
+    -- For a saved step: when its function was called or its wait began, and how long the function ran. Without the prefix, they
+    -- would hide a job's columns in the queries that read both tables.
+    step_started_at bigint,
+    step_took bigint,
     primary key (job, name, n)
 ) with (
     autovacuum_vacuum_scale_factor = 0.02,

@@ -5,8 +5,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from msgspec import msgpack
+from msgspec.structs import replace
 
 from rota.model import Filter, JobRow, Link, State
+from rota.model.workflows import Timing
 from rota.stores.base.search import PREVIEW_LENGTH
 from rota.stores.redis import records
 from rota.stores.redis.client import Client, batched
@@ -15,7 +17,7 @@ from rota.stores.redis.search import find
 
 _PER_SCRIPT = 50
 """Jobs or links per script call. The number is small, because the server reads each value whole before it cuts the value."""
-_links = msgpack.Decoder(list[links.FoundLink]).decode
+_links = msgpack.Decoder(list[tuple[links.FoundLink, Timing]]).decode
 
 
 class RedisPreviews:
@@ -42,8 +44,8 @@ class RedisPreviews:
     def links(self, job: str, limit: int, name: str | None = None, after: tuple[str, int] | None = None) -> list[Link]:
         return links.links(self._client, job, limit, name, after, _read_links)
 
-    def steps(self, job: str) -> list[Link]:
-        return links.steps(self._client, job, _read_links)
+    def steps(self, job: str, times: bool = False) -> list[Link]:
+        return links.steps(self._client, job, times, _read_links)
 
 
 def _bytes_for(length: int) -> int:
@@ -51,7 +53,11 @@ def _bytes_for(length: int) -> int:
     return 4 * (length + 1)
 
 
-def _read_links(client: Client, job: str, positions: Iterable[tuple[str, int]], step: int = _PER_SCRIPT) -> Iterator[Link]:
+def _read_links(
+    client: Client, job: str, positions: Iterable[tuple[str, int]], step: int = _PER_SCRIPT, times: bool = False
+) -> Iterator[Link]:
     for batch in batched(positions, min(step, _PER_SCRIPT)):
         reply = client.run("preview_links", records.compact_id(job), batch, _bytes_for(PREVIEW_LENGTH))
-        yield from links.found_links(job, batch, _links(reply))
+        for found, (started_at, took) in _links(reply):
+            [link] = links.found_links(job, batch, [found])
+            yield replace(link, started_at=started_at, took=took) if times else link

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from rota.model import Link
+from rota.model.workflows import Timing
 
 
 class StepWrite(NamedTuple):
@@ -16,3 +17,4 @@ class StepWrite(NamedTuple):
     known: Sequence[Link]
     name: str
     result: str | None
+    timing: Timing

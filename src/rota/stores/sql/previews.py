@@ -48,5 +48,6 @@ class SqlReader:
         params = {"job_id": job, "name": start_name, "number": start_number, "limit": limit}
         return [save.link(row) for row in self._database.read(query + self._suffix, params)]
 
-    def steps(self, job: str) -> list[Link]:
-        return [save.link(row) for row in self._database.read("steps" + self._suffix, {"job_id": job})]
+    def steps(self, job: str, times: bool = False) -> list[Link]:
+        query, convert = ("timed_steps", save.timed_link) if times else ("steps", save.link)
+        return list(map(convert, self._database.read(query + self._suffix, {"job_id": job})))

@@ -41,7 +41,7 @@ DETAIL = "_detail"
 PLAIN = "plain_"
 """The name prefix of the form of a claim query that implements `ClaimRequest.plain_only`."""
 
-_PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps")
+_PREVIEWED = ("get", "find", "find_failed", "find_key", "latest", "links", "named_links", "steps", "timed_steps")
 _NAMED = re.compile(r"^-- (name|fragment): ([\w.]+)\n", re.MULTILINE)
 _INCLUDE = re.compile(r"\{([\w.]+)\}")
 _COMMENT = re.compile(r"\n\s*--.*")

@@ -433,6 +433,10 @@ create table rota_links (
     result text,
     -- When a signal or message arrived. It rises within a job, even if the clock does not.
     arrival integer,
+    -- For a saved step: when its function was called or its wait began, and how long the function ran. Without the prefix, they
+    -- would hide a job's columns in the queries that read both tables.
+    step_started_at integer,
+    step_took integer,
     primary key (job, name, n)
 );
 

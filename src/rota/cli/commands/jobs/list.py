@@ -305,7 +305,7 @@ def show(ctx: click.Context, id: str, as_json: bool) -> None:
     shown = secrets.job()
     attempts = [secrets.attempt(each) for each in job.attempts()]
     parents, links, predecessor = parents_of(app.store, row)
-    steps, earlier = steps_of(app.store, row, whole=as_json)
+    steps, earlier = steps_of(app.store, row, whole=as_json, now=app.now())
     marks = marks_of(app.store, row)
     changes = records_of_job(app.store, row.id)
     call = last_call(app.store, row)
@@ -478,6 +478,8 @@ def _print_steps(steps: list[SavedStep], earlier: int, marks: Marks) -> None:
             value = step.value or "null"
             rejected = f"  (rejected{expects})" if step.receives and step.name in marks.rejected else ""
             lines.append(f"{step.name} = {preview(value, 200)}{rejected}")
+        if step.took is not None:
+            lines[-1] += f"  (took {format_duration(step.took / SECOND)}, ended {iso_timestamp(step.ended_at)})"
     for index, line in enumerate(lines):
         _print_field("steps" if index == 0 else "", line)
 

@@ -27,7 +27,9 @@ _TYPES = {
     **dict.fromkeys(("takes_requests", "quiet", "keeps_escaped", "shielded", "has_steps"), "boolean"),
     "worker_request": "text",
     **dict.fromkeys(("age", "delay", "lease", "limit", "many", "pid", "run_at", "span", "until", "now", "wait"), "bigint"),
-    **dict.fromkeys(("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since"), "bigint"),
+    **dict.fromkeys(
+        ("settled_at", "next_at", "read_next_at", "keep_until", "last_at", "missed", "since", "started_at", "took"), "bigint"
+    ),
     **dict.fromkeys(("priority", "max_attempts", "concurrency", "excuse", "needs", "number", "supports"), "integer"),
     **dict.fromkeys(("job_id", "before", "since_id", "successor"), "uuid"),
     **dict.fromkeys(("names", "queues", "states", "workers", "limited", "kept_names"), "text[]"),

@@ -17,7 +17,8 @@ select count(*) from (select from rota_jobs where id in :ids and worker in :work
 
 -- fragment: claimed_steps
 -- The steps in `:entries` whose claim is current.
-select id, entry ->> 2 as name, entry ->> 3 as result, entry ->> 4 as known_name, (entry ->> 5)::integer as known_n
+select id, entry ->> 2 as name, entry ->> 3 as result, entry ->> 4 as known_name, (entry ->> 5)::integer as known_n,
+       (entry ->> 6)::bigint as step_started_at, (entry ->> 7)::bigint as step_took
 from rota_jobs, jsonb_extract_path(:entries, id::text) as entry
 where id in :ids and worker = entry ->> 0 and claim = (entry ->> 1)::bigint
 

@@ -1,10 +1,10 @@
 -- flags: allocates-memory
--- Save a step of a running job and insert its children: [now, worker, id, claim, name, result, children, offset, known,
--- first_child]. `known` is as in `Links.has_all`. Returns an `Appended`.
+-- Save a step of a running job and insert its children: [now, worker, id, claim, name, result, started_at, took,
+-- children, offset, known, first_child]. `known` is as in `Links.has_all`. Returns an `Appended`.
 -- A step with many children takes several calls in one transaction. `offset` is the number of children in the earlier calls,
 -- and `first_child` is the id of the step's very first child.
 
-local worker, id, claim, name, result, children, offset, known, first_child = unpack(input, 2, 10)
+local worker, id, claim, name, result, started_at, took, children, offset, known, first_child = unpack(input, 2, 12)
 
 -- At its memory limit, the server must refuse new jobs, but should still record work that is done.
 if #children == 0 then stretch_memory_limit() end
@@ -16,7 +16,7 @@ if offset == 0 then
   local saved = Links.find(id, name, 0)
   if saved then return done(pack(saved[LINK_RESULT] == result and 'saved' or 'diverged')) end
   note_link(name)
-  Links.add(id, name, 0, {nil, false, false, 'succeeded', result})
+  Links.add(id, name, 0, {nil, false, false, 'succeeded', result, nil, started_at, took})
 else
   -- A later call adds its children only if the first call saved this step, and if these children have not been added before.
   local first = Links.find(id, name, 1)

@@ -23,8 +23,8 @@ where {needs_steps_mark}
 
 -- fragment: new_steps
 -- The steps of `claimed_steps` that are not stored yet, and whose known link, if they name one, has succeeded. `:entries` has
--- an array for each job id: [worker, claim, name, result, the known link's name, the known link's number].
-select s.id, s.name, s.result
+-- an array for each job id: [worker, claim, name, result, the known link's name, the known link's number, started_at, took].
+select s.id, s.name, s.result, s.step_started_at, s.step_took
 from ({claimed_steps}) as s
 where (select true from rota_links where job = s.id and name = s.name and n = 0) is null
   and (s.known_name is null
@@ -32,8 +32,8 @@ where (select true from rota_links where job = s.id and name = s.name and n = 0)
 
 -- fragment: insert_new_steps
 -- Like `insert_step`, for each of `new_steps`.
-insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, position)
-select step.id, step.name, 0, false, false, 'counted', 'succeeded', step.result, 1 + coalesce(
+insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, step_started_at, step_took, position)
+select step.id, step.name, 0, false, false, 'counted', 'succeeded', step.result, step_started_at, step_took, 1 + coalesce(
     (select position from rota_links where job = step.id and position is not null order by position desc limit 1), 0
 )
 from ({new_steps}) as step

@@ -11,9 +11,11 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 
+from msgspec.structs import replace
+
 from rota._utils.clock import Micros
 from rota.model import KeptOutcome, Link, NewJob, State
-from rota.model.workflows import VERSION_LINK, Appended, Joined, version_link
+from rota.model.workflows import VERSION_LINK, Appended, Joined, StepEntry, Timing, version_link
 from rota.rules.dependencies import AT_MOST_ONCE, DELETED, LEADS_TO_ONCE, MISSING
 from rota.stores.base.dialect import Command, Params, Queries, Row
 from rota.stores.base.steps import has_page, pages
@@ -36,9 +38,9 @@ def save_steps(send: Send, steps: Mapping[str, StepWrite]) -> set[str]:
     For any other job, `save_step` finds the reason.
     """
     entries = {}
-    for job, (worker, claim, known, name, result) in steps.items():
+    for job, (worker, claim, known, name, result, timing) in steps.items():
         known_name, known_n = (known[0].name, known[0].n) if known else (None, 0)
-        entries[job] = (worker, claim, name, result, known_name, known_n)
+        entries[job] = (worker, claim, name, result, known_name, known_n, *timing)
     params = {"ids": list(steps), "workers": list({step.worker for step in steps.values()}), "entries": as_json(entries)}
     _, saved = send([("lock_claims", params), ("save_steps", params)])
     return {job for (job,) in saved}
@@ -46,10 +48,10 @@ def save_steps(send: Send, steps: Mapping[str, StepWrite]) -> set[str]:
 
 def save_step(run: RunQuery, job: str, step: StepWrite, children: Sequence[NewJob], now: Micros | None) -> Appended:
     """Save a step, insert its children and link the job to them, in the current transaction."""
-    worker, claim, known, name, result = step
+    worker, claim, known, name, result, timing = step
     if (refused := refusal(run, worker, job, claim, known)) is not None:
         return refused
-    if not run("insert_step", {"job_id": job, "name": name, "result": result}):
+    if not run(*insert_step_call(job, name, result, timing)):
         # The step is already saved. If its stored result is the same, this call is a harmless repeat.
         found = run_queries(run, _named_queries(job, limit=1, name=name, after=None))
         return Appended.SAVED if [each.result for each in found] == [result] else Appended.DIVERGED
@@ -59,6 +61,11 @@ def save_step(run: RunQuery, job: str, step: StepWrite, children: Sequence[NewJo
     if children:
         run_queries(run, link_children(job, name, [child.id for child in children]))
     return Appended.SAVED
+
+
+def insert_step_call(job: str, name: str, result: str | None, timing: Timing) -> tuple[str, Params]:
+    started_at, took = timing
+    return "insert_step", {"job_id": job, "name": name, "result": result, "started_at": started_at, "took": took}
 
 
 def refusal(run: RunQuery, worker: str, job: str, claim: int, known: Sequence[Link]) -> Appended | None:
@@ -134,11 +141,11 @@ def mark_gathers(run: RunQuery, gathers: Sequence[Row]) -> None:
         gathers = run("unmarked_gathers", {"ids": [job for job, _ in gathers], "name": suffix})
 
 
-def join_queries(worker: str, job: str, claim: int, links: Sequence[tuple[str, str]], *, prepared: bool) -> Queries[Joined]:
+def join_queries(worker: str, job: str, claim: int, links: Sequence[StepEntry], *, prepared: bool) -> Queries[Joined]:
     """Yield the queries that save a job's steps in the caller's transaction.
 
-    `links` has the name and the result of each step. The generator returns `LOST` if the claim is no longer current. Otherwise
-    it returns `SAVED` if the last step was inserted, and `EXISTS` if that step was already stored.
+    The generator returns `LOST` if the claim is no longer current. Otherwise it returns `SAVED` if the last step was inserted,
+    and `EXISTS` if that step was already stored.
 
     `prepared` is true if the job has already been marked as having steps. The job is not locked, so its lease can be lost
     before the commit. The primary key of the links still lets only one attempt commit a step.
@@ -148,8 +155,8 @@ def join_queries(worker: str, job: str, claim: int, links: Sequence[tuple[str, s
     if not prepared:
         yield from mark_steps_queries(worker, job, claim)
     inserted: list[Row] = []
-    for name, result in links:
-        inserted = yield "insert_step", {"job_id": job, "name": name, "result": result}
+    for entry in links:
+        inserted = yield insert_step_call(job, *entry)
     return Joined.SAVED if inserted else Joined.EXISTS
 
 
@@ -173,6 +180,12 @@ def mark_steps_queries(worker: str, job: str, claim: int) -> Queries[None]:
 
 def claim_params(worker: str, job: str, claim: int) -> Params:
     return {"ids": [job], "worker": worker, "number": claim}
+
+
+def timed_link(row: Row) -> Link:
+    """Convert a row of `timed_link_columns`."""
+    *fields, started_at, took = row
+    return replace(link(fields), started_at=started_at, took=took)
 
 
 def link(row: Row) -> Link:

@@ -6,7 +6,8 @@
 -- fragment: claimed_steps
 -- The steps in `:entries` whose claim is current.
 select j.id, json_extract(e.value, '$[2]') as name, json_extract(e.value, '$[3]') as result,
-       json_extract(e.value, '$[4]') as known_name, json_extract(e.value, '$[5]') as known_n
+       json_extract(e.value, '$[4]') as known_name, json_extract(e.value, '$[5]') as known_n,
+       json_extract(e.value, '$[6]') as step_started_at, json_extract(e.value, '$[7]') as step_took
 from json_each(:entries) as e cross join rota_jobs as j
 where j.id = e.key and j.worker = json_extract(e.value, '$[0]') and j.claim = json_extract(e.value, '$[1]')
 
