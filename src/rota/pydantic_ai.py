@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
-import threading
 from collections import Counter
 from collections.abc import AsyncIterable, Mapping
 from contextvars import ContextVar
 from dataclasses import dataclass
 from typing import Any
 from uuid import uuid4
-from weakref import WeakKeyDictionary, WeakSet
+from weakref import WeakKeyDictionary
 
 from rota.codec.steps.arguments import StepArguments
 from rota.errors import ConfigError, DriverMissing
@@ -147,21 +145,16 @@ class _Step:
 
 
 class _Names:
-    """Names the agents' runs in one run of a task, by what every replay repeats: never by the order of concurrent work."""
+    """Names the agents' runs in one run of a task by their prompts. Only runs with the same prompts are numbered in order."""
 
     def __init__(self) -> None:
         self.counts: Counter[str] = Counter()
         self._runs: dict[str | None, str] = {}
-        self._branches: dict[str | None, WeakSet[object]] = {}
-        """By default run id, the branch that began the run."""
-        self._first: dict[str, WeakSet[object]] = {}
-        """By agent and prompts, the branch that may repeat them."""
+        """By default run id, the name of the run, which is empty until its first use."""
 
     def new_run_id(self) -> str:
         run_id = str(uuid4())
-        self._branches[run_id] = branch = WeakSet[object]([asyncio.current_task()])
-        if len(asyncio.all_tasks()) == 1:  # each `run_sync` of a thread has a new asyncio task
-            branch.add(threading.current_thread())
+        self._runs[run_id] = ""
         return run_id
 
     def position(self, agent: str, ctx: RunContext[Any]) -> str:
@@ -169,18 +162,13 @@ class _Names:
         return f"{self.run(agent, ctx)} {ctx.run_step}{tool}"
 
     def run(self, agent: str, ctx: RunContext[Any]) -> str:
-        if (branch := self._branches.get(ctx.run_id)) is None:
-            return f"{agent}[{ctx.run_id}]"
         if ctx.run_id not in self._runs:
-            self._runs[ctx.run_id] = self._numbered(agent, f"{agent}[{_digest(_calling_tool.get(), _prompts(ctx))}]", branch)
+            return f"{agent}[{ctx.run_id}]"
+        if not self._runs[ctx.run_id]:
+            name = f"{agent}[{_digest(_calling_tool.get(), _prompts(ctx))}]"
+            self.counts[name] += 1
+            self._runs[ctx.run_id] = name if self.counts[name] == 1 else f"{name}#{self.counts[name]}"
         return self._runs[ctx.run_id]
-
-    def _numbered(self, agent: str, key: str, branch: WeakSet[object]) -> str:
-        if (first := self._first.setdefault(key, branch)) is not branch and first.isdisjoint(branch):
-            problem = f"the agent {agent!r} gets the same prompt in two branches, whose answers a replay could swap"
-            current_job()._steps().refuse(ConfigError(f"{problem}: give each run a stable run_id, such as its item's id"))
-        self.counts[key] += 1
-        return key if self.counts[key] == 1 else f"{key}#{self.counts[key]}"
 
 
 def _names() -> _Names:

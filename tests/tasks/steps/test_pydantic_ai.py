@@ -127,8 +127,8 @@ def test_parallel_calls_of_one_tool_keep_their_results_when_they_start_in_anothe
 
 
 @slow
-@pytest.mark.parametrize("differs", ["prompt", "agent", "run_id", "nothing"])
-def test_concurrent_runs_keep_their_answers_or_are_refused(memory, differs):
+@pytest.mark.parametrize("differs", ["prompt", "agent", "run_id"])
+def test_concurrent_runs_keep_their_answers_when_they_start_in_another_order(memory, differs):
     order = Reordered()
     agents = {who: make_agent([("user", "")], name=who if differs == "agent" else "bot") for who in "ab"}
     for who, agent in agents.items():
@@ -143,13 +143,20 @@ def test_concurrent_runs_keep_their_answers_or_are_refused(memory, differs):
     async def support() -> list[str]:
         return fail_once(await asyncio.gather(ask("a"), ask("b")))
 
-    job = support.enqueue()
-    if differs == "nothing":
-        memory.drain()
-        assert job.refresh().status == "failed"
-        assert "give each run a stable run_id" in job.reason
-    else:
-        assert finish(memory, job) == ["a", "b"]
+    assert finish(memory, support.enqueue()) == ["a", "b"]
+
+
+@slow
+def test_concurrent_runs_may_have_the_same_prompt(memory):
+    agent = make_agent([("user", "")])
+    agent.tool(name="user")(lambda ctx, x: ctx.deps)
+
+    @memory.task(keep_result=True, retry="0s")
+    async def support() -> list[str]:
+        results = await asyncio.gather(*(agent.run("hi", deps=who) for who in "abc"))
+        return fail_once([each.output for each in results])
+
+    assert finish(memory, support.enqueue()) == ["hi a", "hi b", "hi c"]
 
 
 @slow
