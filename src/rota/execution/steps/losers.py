@@ -7,7 +7,6 @@ from __future__ import annotations
 
 from collections import Counter
 from functools import partial
-from itertools import count
 
 from rota._introspection import blocking
 from rota.execution.steps.journal import Journal
@@ -70,11 +69,13 @@ class Losers:
                 if cancelled:
                     self._cancellations[call.stored] += 1
                 self._is_cancelled[call.stored] = cancelled and self._run.halt is None and not self._run.has_ended
-                self._watched.discard(call)
-                self._overtaken.discard(call)
-                call.is_forsaken = lambda: False
+                if call in self._watched:
+                    self._watched.remove(call)
+                    self._overtaken.discard(call)
+                    call.is_forsaken = lambda: False
             # The call that has ended may have won a race against each watched wait that is being awaited now.
-            self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
+            if self._watched:
+                self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
 
     def mark_cancelled(self) -> None:
         """If the run is suspended, queue a mark for each wait that the task has cancelled or called again.
@@ -86,7 +87,9 @@ class Losers:
             if not isinstance(self._run.halt, Suspend):
                 return
             for wait, is_cancelled in self._is_cancelled.items():
-                mark_count = next(number for number in count() if cancel_mark(wait, number) not in saved)
+                mark_count = 0
+                while cancel_mark(wait, mark_count) in saved:
+                    mark_count += 1
                 is_marked_cancelled = mark_count % 2 == 1  # the marks alternate between "cancelled" and "called again"
                 if wait in saved and is_marked_cancelled != is_cancelled:
                     self._journal.add(cancel_mark(wait, mark_count), "{}", is_due=True)

@@ -77,15 +77,15 @@ class Order:
 
     def __init__(self, events: Mapping[str, Position], skipped: Container[str]) -> None:
         self._positions = dict(events)
-        self._heap: list[tuple[Position, str]] = []
-        self._expected: set[str] = set()
+        self._skipped = {event for event in events if step_of(event) in skipped} if skipped else set()
+        """The events that a run has skipped. If one of them occurs after all, they are all expected again."""
+        self._heap = sorted(zip(events.values(), events, strict=True))
+        self._expected = events.keys() - self._skipped
         """The events that must pass before any later event can."""
         self._saved = set(events)
         """The events that come from earlier runs."""
-        self._saved_left = 0
+        self._saved_left = len(self._expected)
         """How many of the expected events come from earlier runs."""
-        self._skipped = {event for event in events if step_of(event) in skipped}
-        """The events that a run has skipped. If one of them occurs after all, they are all expected again."""
         self._present: set[str] = set()
         """The events whose steps the task has called."""
         self._waiters: dict[Goal, dict[object, Waiter]] = {goal: {} for goal in Goal}
@@ -98,8 +98,6 @@ class Order:
         self.running = 0
         """The number of step functions that are running."""
         self.moved_at = monotonic()
-        for event in events.keys() - self._skipped:
-            self._expect(event)
 
     @property
     def is_replayed(self) -> bool:
@@ -124,6 +122,16 @@ class Order:
 
     def has(self, event: str) -> bool:
         return event in self._positions
+
+    def pass_if_next(self, event: str) -> bool:
+        """Pass the event if it is next, and another saved one follows. This wakes no waiter."""
+        if self._saved_left < 2 or self._skipped or self.head() != event:
+            return False
+        heappop(self._heap)
+        self._expected.remove(event)
+        self._saved_left -= 1
+        del self._positions[event]
+        return True
 
     def arrive(self, flow: object, event: str | None) -> None:
         """Note that an asyncio task or a thread has called a step. If the step has an event, it will wait for its turn."""

@@ -12,7 +12,7 @@ from functools import partial
 from itertools import dropwhile
 
 from rota.execution.dependencies import suspended_if_unavailable
-from rota.execution.steps.journal import Journal
+from rota.execution.steps.journal import WAIT_ENTRIES, Journal
 from rota.execution.steps.run import Run, StepCall
 from rota.model import Link, State
 from rota.rules.explain.waits import gathered, wake_time
@@ -53,9 +53,18 @@ class PastWaits:
 
     def _find(self) -> Iterator[tuple[str, int]]:
         for name, text in list(self._journal.saved.items()):
-            count = _link_count(Link(self._run.job.id, name, 0, result=text))
+            count = self._link_count(name, text)
             if count is not None and count <= _PAGE and self._journal.went_on_after(name):
                 yield name, count
+
+    def _link_count(self, name: str, text: str) -> int | None:
+        """Return how many links have the outcome of the wait that this journal entry begins, or `None` if it begins none."""
+        if tag := tag_of(name):
+            return 1 if tag == SIGNAL else None
+        if not text.startswith(WAIT_ENTRIES):
+            return None
+        entry = Link(self._run.job.id, name, 0, result=text)
+        return gathered(entry) if wake_time(entry) is None else 0
 
     def _read_from(self, first: str, unread: dict[str, int]) -> list[Link] | None:
         with self._reading:
@@ -76,14 +85,6 @@ class PastWaits:
             if link.outcome is State.SUCCEEDED:
                 found.setdefault(link.name, []).append(link)
         return {name: links for name, links in found.items() if len(links) == waits[name]}
-
-
-def _link_count(entry: Link) -> int | None:
-    """Return how many links have the outcome of the wait that this journal entry begins, or `None` if it begins none."""
-    tag = tag_of(entry.name)
-    if tag:
-        return 1 if tag == SIGNAL else None
-    return gathered(entry) if wake_time(entry) is None else 0
 
 
 def _page_from(first: str, waits: Mapping[str, int]) -> Iterator[tuple[str, int]]:

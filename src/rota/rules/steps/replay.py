@@ -21,6 +21,7 @@ Position = tuple[float, ...]
 TOP = ""
 """The scope of the steps that are inside no other step. Any other scope is the `ended` event of the step around them."""
 _BEGAN = "began"
+_VALUE_TAGS = frozenset(("", SIGNAL, *TYPES))
 
 
 class FailedCall(SavedError, frozen=True, omit_defaults=True):
@@ -152,19 +153,18 @@ def read_mark(text: str) -> Mark:
 def read_replay_state(saved: Iterable[tuple[str, str]]) -> ReplayState:
     """Return the replay state in these names and values, which are in the order in which they were saved."""
     reader = _Reader()
-    links = list(saved)
-    marks = {name: read_mark(text) for name, text in links if tag_of(name) == SEEN}
-    forgotten = {each: index for index, (name, _) in enumerate(links) if name in marks for each in marks[name].forgotten}
-    for index, (name, text) in enumerate(links):
-        step, tag = split_name(name)
-        if tag in ("", SIGNAL, *TYPES):
+    links = [(name, text, split_name(name)) for name, text in saved]
+    marks = {index: read_mark(text) for index, (_name, text, (_step, tag)) in enumerate(links) if tag == SEEN}
+    forgotten = {name: index for index, mark in marks.items() for name in mark.forgotten}
+    for index, (name, text, (step, tag)) in enumerate(links):
+        if tag in _VALUE_TAGS:
             reader.value(index, step, name)
         elif tag == ERROR:
             reader.error(index, name, _decode_error(text))
         elif tag == SEEN and not step:
-            reader.run(index, marks[name])
+            reader.run(index, marks[index])
         elif tag == SEEN:
-            reader.end(index, name, marks[name], forgotten_at=forgotten.get(name))
+            reader.end(index, name, marks[index], forgotten_at=forgotten.get(name))
     return reader.finish()
 
 
@@ -223,6 +223,9 @@ class _Reader:
         for event in self._marked - replay_state.errors.keys():  # the step's value takes the place of that call
             if self._events.pop(self._values.get(step := step_of(event), ""), None):
                 replay_state.moved.add(step)
+        if self._events and not replay_state.inside:
+            replay_state.events[TOP] = self._events
+            return replay_state
         latest = {step_of(event): scope for event, scope in replay_state.inside.items()}
         for event, position in self._events.items():
             step, tag = split_name(event)

@@ -26,6 +26,8 @@ from rota.stores.sql.dependencies.links import link_children
 from rota.stores.sql.insert import add
 from rota.stores.sql.rows import as_json
 
+_STATES = {state.value: state for state in State}
+
 
 def is_simple(known: Sequence[Link]) -> bool:
     """Return whether `save_steps` can check these links. It checks only one, and only that the link has succeeded."""
@@ -199,4 +201,4 @@ def link(row: Row) -> Link:
         return Link(job, name, n, parent, bool(strict), bool(output))
     if outcome is None:
         outcome, reason = State.CANCELLED, DELETED
-    return Link(job, name, n, parent, bool(strict), bool(output), State(outcome), result, reason, arrival)
+    return Link(job, name, n, parent, bool(strict), bool(output), _STATES[outcome], result, reason, arrival)
