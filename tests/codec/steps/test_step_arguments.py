@@ -17,7 +17,7 @@ import pytest
 from pydantic import Field
 
 from rota.codec.previews import TruncatedJson, cut
-from rota.codec.steps.arguments import Digest, StepArguments, split_digest, with_digest
+from rota.codec.steps.arguments import Digest, KnownOutlines, StepArguments, split_digest, with_digest
 
 NOON = datetime(2030, 1, 1, 12, tzinfo=UTC)
 Color = Enum("Color", ["RED", "BLUE"])
@@ -295,3 +295,25 @@ def test_values_that_may_identify_the_work_are_no_credentials():
 
     supplies_the_key = wraps(charge)(lambda *args: charge("key", *args))
     assert not StepArguments(supplies_the_key, ["bob"], {}).match(StepArguments(supplies_the_key, ["ann"], {}).digest)
+
+
+def test_known_outlines_change_no_digest_of_a_history_that_is_changed_in_place():
+    known = KnownOutlines()
+    message, lines = {"role": "user", "content": "hi"}, ["a", "b"]
+    history = [message, lines, {"api_key": "k"}]
+    changes = [
+        lambda: None,
+        lambda: message.update(content="ho"),
+        lines.reverse,
+        lambda: message.update(content=1),
+        lambda: message.update(content=True),
+        lambda: history.extend([{"role": "user"}] * 3_329),  # just within the limit on values
+        lambda: lines.extend("ab"),
+    ]
+    digests = []
+    for change in changes:
+        change()
+        digests.append(StepArguments(print, [history], {}, known).digest)
+        assert digests[-1] == StepArguments(print, [history], {}).digest
+    assert len(set(digests)) == len(changes)
+    assert digests[-1].short == digest(object()).short
