@@ -143,3 +143,15 @@ def test_an_async_wait_looks_at_the_loops_tasks_only_if_the_job_has_started_one(
     job = remind.enqueue()
     app.run_one()
     assert (job.refresh().status, bool(walks), bool(done)) == ("scheduled", has_branch, has_branch)
+
+
+def test_listing_the_steps_reads_only_large_messages_one_by_one(app, monkeypatch):
+    values = [*"abcde", "x" * 40_000]
+    job = app.task(name="read")(lambda: [current_job().receive_next("line") for _ in range(7)]).enqueue()
+    for value in values:
+        job.post("line", value)
+    app.drain()
+    reads, links = [], app.store.links
+    monkeypatch.setattr(app.store, "links", lambda *args: reads.append(args) or links(*args))
+    assert [step.value for step in job.steps()] == [*values, None]
+    assert len(reads) == 2  # the large message, and the one that has not come

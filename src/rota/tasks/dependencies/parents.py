@@ -9,7 +9,7 @@ from typing import Any
 from rota._utils.threads import in_new_thread
 from rota.errors import JobFailed
 from rota.model import Link, State
-from rota.stores.base import SignalStore
+from rota.stores.base import JournalStore
 from rota.tasks.steps.saved import Step, read_steps
 
 
@@ -18,7 +18,7 @@ class Parent:
 
     __slots__ = ("_read_result", "_store", "id", "reason", "status")
 
-    def __init__(self, link: Link, read_result: Callable[[Link], Any], store: Callable[[], SignalStore] | None = None) -> None:
+    def __init__(self, link: Link, read_result: Callable[[Link], Any], store: Callable[[], JournalStore] | None = None) -> None:
         self.id = link.parent or ""
         self.status = link.outcome
         """How it ended. `None` only for a job of a `gather` that is still waited for."""
