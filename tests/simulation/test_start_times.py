@@ -1,4 +1,4 @@
-"""When a job and its timeout start: after a long delay, behind another job, and under a rate with slow writes."""
+"""When a job and its timeout start: after a long delay, on an idle worker, behind another job, and under a rate."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from statistics import median
 import pytest
 
 from rota import Limit, State
+from simulation.servers import SERVERS
 from simulation.world import LEASE, TASKS, World
 
 
@@ -24,6 +25,27 @@ def test_jobs_due_after_several_leases_are_claimed_once_each_and_not_before() ->
         assert all(due <= run.at < due + 0.1 for run in world.promises.runs)
 
     World(workload="plain", seed=0).check(scenario)
+
+
+@pytest.mark.parametrize("store", SERVERS)
+@pytest.mark.parametrize("kinds", [("plain",), ("plain", "narrow"), ("narrow",)], ids=["no limit", "beside a limit", "limited"])
+def test_an_idle_worker_starts_a_job_before_it_looks_for_new_queues(store: str, kinds: tuple[str, ...]) -> None:
+    def scenario(world: World) -> None:
+        def reply_delay(call: str, message: str) -> float:
+            return 0.1 if call in ("queues", "waiting_queues") and message == "replies" else 0.0
+
+        link = world.start_worker(concurrency=8, poll=60)
+        world.kernel.sleep(3)
+        link.inject(reply_delay)
+        since = world.kernel.now
+        world.enqueue(kinds[0], seconds=1)
+        world.enqueue(kinds[0], seconds=0, queue="new")
+        world.settle()
+        declared, new = (run.at - since for run in world.promises.runs)
+        assert declared < 0.05
+        assert new < 0.25
+
+    World(workload="plain", seed=0, kinds=kinds, store=store).check(scenario)
 
 
 def test_the_wait_for_a_slot_does_not_count_toward_a_timeout() -> None:

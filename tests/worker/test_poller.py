@@ -305,6 +305,29 @@ def test_a_backlog_hides_no_new_queue(rig):
     assert rig.queues.names == ("default", "new")
 
 
+def test_a_stream_of_single_jobs_hides_no_new_queue(idle):
+    idle.task.using(queue="new").enqueue()
+    for names in (("default",), ("default", "new")):
+        idle.task.enqueue()
+        idle.poller.claim_again()
+        idle.claim()
+        assert idle.queues.names == names
+    assert idle.poller.should_claim
+
+
+def test_an_idle_worker_checks_for_fairness_keys_after_its_job_has_started(idle):
+    idle.poller.turns.saw_key()
+    idle.clock.move(seconds=6)
+    idle.task.enqueue()
+    idle.poller.claim_again()
+    request = replace(idle.poller.claim_request(10, finishing=False), slots=8)
+    claimed = idle.app.store.claim(request, idle.app.now())
+    idle.poller.after_admission(request, AdmissionResult(claimed, {}, held=0, reserved=False, more=False, next_in=None))
+    assert idle.poller.admits
+    idle.poller.catch_up()
+    assert not idle.poller.admits
+
+
 def test_handovers_hide_no_new_queue(idle):
     idle.task.using(queue="new").enqueue()
     assert (idle.poller.served_queues(), idle.poller.should_claim) == (("default", "new"), True)
