@@ -244,7 +244,8 @@ CONTENDERS = (
         adapter="peer_dbos",
         worker=("{bin}/python", "-c", "import peer_dbos; peer_dbos.work()"),
         unfinished="",
-        settings="workflows from a queue that is polled every 0.1 s, no pool_pre_ping, log_level WARNING",
+        settings="workflows from a queue that is polled every 0.1 s, notification_coalesce_sec 0.001, no pool_pre_ping, "
+        "log_level WARNING",
         package="dbos",
         needs=("dbos",),
         measures=("steps", "features"),

@@ -15,6 +15,8 @@ FEATURES = {
 }
 """The smaller size and the label of each."""
 INTERFACES = {"sync": "Sync", "async": "Async", "http": "HTTP API", "django": "Django"}
+AGENT_TURNS = (10, 150)
+"""The turns at which an agent's first streamed item is timed."""
 WITH_DBOS = ("steps", "messages")
 
 
@@ -31,8 +33,10 @@ def growth_table(results: Results) -> list[list[str]]:
             return "\N{EN DASH}"
         return f"{small:,.1f}, {large:,.1f} ({large / small:.1f}\N{MULTIPLICATION SIGN})"
 
+    labels = {feature: label.format(f"{size:,} or {10 * size:,}") for feature, (size, label) in FEATURES.items()}
+    labels["agent"] = "An agent's first streamed item, at turn {} or {}".format(*AGENT_TURNS)
     rows = [["Milliseconds", *INTERFACES.values(), "DBOS"]]
-    for feature, (size, label) in FEATURES.items():
+    for feature, label in labels.items():
         cells = [cell(feature, interface, "rota") for interface in INTERFACES]
-        rows.append([label.format(f"{size:,} or {10 * size:,}"), *cells, cell(feature, "sync", "dbos")])
+        rows.append([label, *cells, cell(feature, "sync", "dbos")])
     return rows

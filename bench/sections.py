@@ -410,7 +410,15 @@ SECTIONS = (
         "Features",
         "Each feature at two sizes on PostgreSQL, with one worker, from the client's first call until it has the outcome.\n"
         "The figure in parentheses is the growth. A signal or message is timed until the job's next step. DBOS keeps a thread\n"
-        "for each waiting job, whereas Rota frees the slot and replays the job. DBOS's steps are timed without its queue.",
+        "for each waiting job, whereas Rota frees the slot and replays the job. DBOS's steps are timed without its queue.\n"
+        "The step after a message gets the whole history as a list of dicts. The step after a signal gets no arguments.\n"
+        "A figure for a turn is the median of the five turns that end with it.\n\n"
+        "The agent follows the manual's chat agent. A turn saves the question in a SQLite file, loads the transcript and\n"
+        "streams a stand-in model's reply, whose first chunk comes at once. It is timed until the client has that chunk.\n"
+        "In Rota, a turn is an async job in a sequence, under two rate limits that it never reaches. Its four columns differ\n"
+        "in the client, and the HTTP client reads server-sent events.\n"
+        "DBOS streams from a step, as in [its guide](https://docs.dbos.dev/ai/streaming). Its client's process runs\n"
+        "a workflow for each turn, without a queue, an order or limits.",
         "features",
         table=features.growth_table,
     ),

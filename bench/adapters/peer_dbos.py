@@ -1,9 +1,10 @@
-"""DBOS: workflows with steps, started from a queue."""
+"""DBOS: workflows with steps, started from a queue. Only an agent's turns start in the client's process."""
 
 from __future__ import annotations
 
 import threading
 import time
+from collections.abc import Iterator
 from functools import cache
 
 import conversation
@@ -34,6 +35,25 @@ def pause() -> None:
 @DBOS.step()
 def ready() -> None:
     durable.mark()
+
+
+@DBOS.step()
+def reply(history: list[conversation.Message]) -> str:
+    return conversation.reply(history)
+
+
+@DBOS.step()
+def save(chat: str, key: str, body: conversation.Message) -> None:
+    conversation.save(chat, key, body)
+
+
+@DBOS.step()
+def ask(chat: str) -> conversation.Message:
+    conversation.load(chat)
+    for chunk in conversation.CHUNKS:
+        DBOS.write_stream("reply", {"text": chunk})
+        time.sleep(conversation.CHUNK_SECONDS)
+    return conversation.message("assistant", "".join(conversation.CHUNKS))
 
 
 def _count(steps: int) -> None:
@@ -73,9 +93,17 @@ def count_and_stay(steps: int) -> None:
 @DBOS.workflow()
 def talk(turns: int) -> None:
     ready()
+    history = []
     for _ in range(turns):
-        DBOS.recv("turn")
-        ready()
+        history.append(conversation.message("user", DBOS.recv("turn")))
+        history.append(conversation.message("assistant", reply(history)))
+
+
+@DBOS.workflow()
+def answer(chat: str, text: str) -> None:
+    save(chat, DBOS.workflow_id, conversation.message("user", text))
+    save(chat, f"{DBOS.workflow_id}-reply", ask(chat))
+    DBOS.close_stream("reply")
 
 
 def setup() -> None:
@@ -120,11 +148,22 @@ def features(steps: int, turns: int) -> None:
     def time_turns(size: int) -> float:
         durable.forget_marks()
         [id] = _enqueue("talk", 1, size)
-        return conversation.last_turns(lambda turn: _client().send(id, turn, "turn"), size)
+        return conversation.last_turns(lambda turn: _client().send(id, conversation.QUESTION, "turn"), size)
 
     for run, size in ((time_steps, steps), (time_turns, turns)):
         run(2)
         script.answer(small=run(size), large=run(10 * size))
+
+
+def first_items(early: int, late: int) -> None:
+    """The process that reads a turn's stream also runs its workflow, so no turn waits for a queue's poll."""
+
+    def turn(chat: str) -> Iterator[object]:
+        return DBOS.read_stream(DBOS.start_workflow(answer, chat, conversation.QUESTION).workflow_id, "reply")
+
+    _launch()
+    conversation.first_items(turn, early, late)
+    DBOS.destroy(workflow_completion_timeout_sec=5)
 
 
 def _launch() -> None:
@@ -133,6 +172,7 @@ def _launch() -> None:
             "name": "bench",
             "system_database_url": script.url(),
             "log_level": "WARNING",
+            "notification_coalesce_sec": 0.001,
             "db_engine_kwargs": {"pool_pre_ping": False},
         }
     )

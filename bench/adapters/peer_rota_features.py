@@ -19,7 +19,7 @@ import conversation
 import durable
 import script
 
-from rota import Job, Rota, current_job
+from rota import Job, Rota, Task, current_job
 
 INTERFACE = os.environ["BENCH_INTERFACE"]
 
@@ -84,18 +84,20 @@ async def awaits(size: int) -> None:
 def messages(size: int) -> None:
     job = current_job()
     job.step("ready", durable.mark)
+    history = []
     for n in range(size):
-        job.receive_next("turn", int)
-        job.step(f"reply-{n}", durable.mark)
+        history.append(conversation.message("user", job.receive_next("turn", str)))
+        history.append(conversation.message("assistant", job.step(f"reply-{n}", conversation.reply, history)))
 
 
 @task
 async def amessages(size: int) -> None:
     job = current_job()
     await job.astep("ready", durable.mark)
+    history = []
     for n in range(size):
-        await job.areceive_next("turn", int)
-        await job.astep(f"reply-{n}", durable.mark)
+        history.append(conversation.message("user", await job.areceive_next("turn", str)))
+        history.append(conversation.message("assistant", await job.astep(f"reply-{n}", conversation.reply, history)))
 
 
 @task
@@ -130,7 +132,11 @@ class Sync:
         app.signal(id, name, 1)
 
     def post(self, id: str) -> None:
-        _handle(id).post("turn", 1)
+        _handle(id).post("turn", conversation.QUESTION)
+
+    def stream(self, task: Task[..., Any], name: str, *arguments: object) -> Iterator[object]:
+        """Enqueue a job, and yield the items of its stream."""
+        return task.enqueue(*arguments).stream(name)
 
     def finish(self, id: str) -> None:
         """Wait for the job, and load it with its result."""
@@ -155,7 +161,15 @@ class Async(Sync):
         self._run(app.asignal(id, name, 1))
 
     def post(self, id: str) -> None:
-        self._run(_handle(id).apost("turn", 1))
+        self._run(_handle(id).apost("turn", conversation.QUESTION))
+
+    def stream(self, task: Task[..., Any], name: str, *arguments: object) -> Iterator[object]:
+        items = self._run(task.aenqueue(*arguments)).astream(name)
+
+        async def next_item() -> object:
+            return await anext(items, None)
+
+        return iter(lambda: self._run(next_item()), None)
 
     def finish(self, id: str) -> None:
         job = self._run(self._run(app.aget(id)).await_())
@@ -178,7 +192,12 @@ class Http(Sync):
         self._call("POST", f"jobs/{id}/signals/{name}", 1)
 
     def post(self, id: str) -> None:
-        self._call("POST", f"jobs/{id}/messages/turn", 1)
+        self._call("POST", f"jobs/{id}/messages/turn", conversation.QUESTION)
+
+    def stream(self, task: Task[..., Any], name: str, *arguments: object) -> Iterator[object]:
+        id = self._call("POST", f"tasks/{task.name}/jobs", {"args": arguments})["id"]
+        self._connection.request("GET", f"/v1/jobs/{id}/events")
+        return (line for line in self._connection.getresponse() if line.strip() == b"event: item")
 
     def finish(self, id: str) -> None:
         job = self._call("GET", f"jobs/{id}?wait=30")
@@ -199,11 +218,11 @@ def setup() -> None:
     app.store.open()
 
 
-def work() -> None:
+def work(module: str = __name__) -> None:
     if INTERFACE == "django":
         _manage("rota", "worker", "--log-level", "warning")
     else:
-        os.execv(sys.executable, [sys.executable, "-m", "rota", "worker", "--app", f"{__name__}:app", "--log-level", "warning"])
+        os.execv(sys.executable, [sys.executable, "-m", "rota", "worker", "--app", f"{module}:app", "--log-level", "warning"])
 
 
 def serve(descriptor: int) -> None:
@@ -220,7 +239,7 @@ def serve(descriptor: int) -> None:
 
 def features(*sizes: int) -> None:
     """Answer with each feature's nanoseconds at its size and at ten times that, after a small run that warms it up."""
-    with _client() as client:
+    with connect() as client:
         for run, size in zip(_features(client), sizes, strict=True):
             run(2)
             script.answer(small=run(size), large=run(10 * size))
@@ -268,12 +287,13 @@ def _features(client: Sync) -> list[Callable[[int], float]]:
 
 
 @contextmanager
-def _client() -> Iterator[Sync]:
+def connect(module: str = __name__) -> Iterator[Sync]:
+    """Yield the interface's client. The HTTP API serves the tasks of `module`."""
     if INTERFACE != "http":
         yield Async() if INTERFACE == "async" else Sync()
         return
     with socket.create_server(("127.0.0.1", 0)) as listener:
-        command = [sys.executable, script.__file__, __name__, "serve", str(listener.fileno())]
+        command = [sys.executable, script.__file__, module, "serve", str(listener.fileno())]
         with subprocess.Popen(command, pass_fds=[listener.fileno()]) as server:
             try:
                 yield Http(listener.getsockname()[1])
