@@ -43,8 +43,15 @@ on conflict do nothing
 -- because only the envelopes are left if the job has just been deleted.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 values (
-    :job_id, :name, 1 + coalesce((select max(n) from rota_links where job = :job_id and name in (:name, :mark)), 0), false,
-    false, 'ended', 'succeeded', :result, {next_arrival}
+    :job_id, :name,
+    1 + coalesce((
+        select max(n) from (
+            select max(n) as n from rota_links where {is_named_link}
+            union all
+            select max(n) from rota_links where job = :job_id and name = :mark
+        ) as highest
+    ), 0),
+    false, false, 'ended', 'succeeded', :result, {next_arrival}
 )
 returning n, arrival + 0
 
@@ -67,8 +74,9 @@ where {is_named_link} and n = (select min(n) from rota_links where {is_named_lin
 returning arrival
 
 -- name: open_envelope
--- Delete the envelope of the message with this arrival.
-delete from rota_links where {is_named_link} and arrival = :until
+-- Delete the envelope of the message with this arrival. That is the first envelope, if the message has one.
+delete from rota_links
+where {is_named_link} and n = (select n from rota_links where {is_named_link} and arrival = :until order by n limit 1)
 
 -- name: insert_envelope
 -- Store the envelope of a message. It is pending like the message.
@@ -86,27 +94,28 @@ where job in :ids and name like '%' || :name and stage <> 'abandoned'
 coalesce((select state from rota_history where id = rota_links.job), 'succeeded')
 
 -- name: abandoned_envelopes
--- The first abandoned envelope of each inbox, over all jobs. Only the primary key can serve the subquery, which therefore stops
--- at its first row. The subquery is not written as a join with the envelopes grouped by inbox, because such a join may be
--- planned as a loop over all envelopes.
-select {abandoned_columns}
-from rota_links
-where {is_abandoned_envelope}
-  and n + 0 = (
-      select n from rota_links as e
-      where e.job = rota_links.job and e.name = rota_links.name and e.stage || '' in ('new', 'ended', 'abandoned')
-      order by n
-      limit 1
-  )
+-- The first abandoned envelope of each inbox, over all jobs. The columns are those of `abandoned_envelopes_of`. They come from
+-- subqueries, because a join may be planned as a loop over all envelopes.
+select cast(job as text), name || '', n + 0,
+       (select result || '' from rota_links where {is_head}),
+       (select arrival + 0 from rota_links where {is_head}),
+       (select {envelope_outcome} from rota_links where {is_head}),
+       (select {job_is_stored} from rota_links where {is_head})
+from (select job, name, min(n) as n from rota_links where {is_abandoned_envelope} group by job, name || '', name) as head
+
+-- fragment: is_head
+job = head.job and name = head.name and n = head.n
 
 -- name: abandoned_envelopes_of
--- The abandoned envelopes of these jobs.
-select {abandoned_columns} from rota_links where {is_abandoned_envelope} and job in :ids
+-- The abandoned envelopes of these jobs, each with how its job ended and whether that job is still stored.
+select cast(job as text), name || '', n + 0, result || '', arrival + 0, {envelope_outcome}, {job_is_stored}
+from rota_links
+where {is_abandoned_envelope} and job in :ids
 
--- fragment: abandoned_columns
--- An envelope, with how its job ended and whether that job is still stored.
-cast(job as text), name || '', n + 0, result || '', arrival + 0,
-case when stage = 'abandoned' then outcome || '' else {ended_state} end,
+-- fragment: envelope_outcome
+case when stage = 'abandoned' then outcome || '' else {ended_state} end
+
+-- fragment: job_is_stored
 coalesce((select 1 from rota_history where id = rota_links.job), (select 1 from rota_jobs where id = rota_links.job), 0)
 
 -- fragment: is_abandoned_envelope
@@ -120,25 +129,37 @@ update rota_links set job = :successor, stage = 'counted', outcome = 'succeeded'
 where job = :job_id and {link_is_pending} and name like '%' || :name
   and (stage = 'abandoned' or (select 1 from rota_jobs where id = :job_id) is null)
 
+-- name: move_message_ids
+-- Give the new job the records of the ids of one inbox's messages that were posted to the key, from the arrival `:until` on.
+-- Their names are between `:name` and `:mark`. The record of a message that was posted to the job itself has no value.
+update rota_links set job = :successor
+where job = :job_id and name > :name and name < :mark and arrival >= :until and result is not null
+
+-- name: move_messages
+-- Give the new job those messages of the inbox `:name` whose envelopes it has. `:mark` is the name of the envelopes.
+update rota_links set job = :successor, stage = 'counted'
+where {is_named_link} and (select true from rota_links as e where e.job = :successor and e.name = :mark and e.n = rota_links.n)
+
+-- name: lacks_messages
+-- A row if the job has fewer messages in the inbox `:name` than envelopes named `:mark`.
+select 1
+where (select count(*) from rota_links where {is_named_link}) < (select count(*) from rota_links where job = :job_id and name = :mark)
+
 -- name: unpack_envelopes
--- Take the messages out of the new job's envelopes named `:name`, and store them in its inbox `:wait_name`. They cannot be
--- copied from the old job, because a job that is not kept has lost its messages.
+-- Take the messages out of the new job's envelopes named `:name`, and store them in its inbox `:wait_name`.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 select job, :wait_name, n, false, false, 'counted', 'succeeded', {envelope.value}, arrival
 from rota_links
 where job = :successor and name = :name
+on conflict do nothing
 
 -- name: unpack_envelope_ids
--- Record the id of each message in the new job's envelopes.
+-- Record the id of each message in the new job's envelopes named `:name`.
 insert into rota_links (job, name, n, is_strict, output, stage, outcome, result, arrival)
 select job, {envelope.posted}, 1, false, false, 'counted', 'succeeded', {envelope.lasting_key}, arrival
 from rota_links
-where job = :successor and name like '%' || :name and {envelope.posted} is not null
+where job = :successor and name = :name and {envelope.posted} is not null
 on conflict do nothing
-
--- name: delete_moved
--- Delete those links of the old job that the new job now has.
-delete from rota_links where job = :job_id and (name, n) in (select name, n from rota_links where job = :successor)
 
 -- name: keep_envelope
 -- Settle a pending envelope, which stays with its job. Returns a row if the envelope was pending.

@@ -55,20 +55,20 @@ function Messages.deliver(envelope, max_size)
   return Messages.append(id, load(id), envelope.inbox, envelope.value, max_size, envelope.posted, envelope), id
 end
 
--- Give the unread messages that `Unread.take` has returned to the next job with their unique key. This first tries to add the
--- job of the earliest message's envelope. If that job is added, the links and their counters are copied to it unchanged.
+-- Give the unread messages that `Unread.take` has removed to the next job with their unique key. This first tries to add the
+-- job of the earliest message's envelope. If that job is added, it gets the links and their counters unchanged.
 function Messages.hand_over(taken)
-  local first = Unread.decode(taken.first.text)
+  local parcel, first = taken.parcel, Unread.decode(taken.first[LINK_RESULT])
   -- No job is added if the envelope's job already exists, or if another job holds the key. The messages are then posted one by
   -- one.
   if load(first.id) or Messages.start(first) then
-    table.sort(taken.envelopes, function (one, other) return one.arrival < other.arrival end)
-    for _, each in ipairs(taken.envelopes) do Messages.deliver(Unread.decode(each.text), math.huge) end
+    for _, envelope in ipairs(Unread.envelopes(parcel)) do Messages.deliver(envelope, math.huge) end
+    call('DEL', Links.key(parcel), Links.counts_key(parcel))
     return
   end
   local job = load(first.id)
-  call_batched('HSET', Links.key(first.id), taken.links)
-  call_batched('HSET', Links.counts_key(first.id), taken.counts)
+  Unread.rename(Links.key(parcel), Links.key(first.id))
+  Unread.rename(Links.counts_key(parcel), Links.counts_key(first.id))
   job[LINKED] = true
   save(first.id, job)
 end

@@ -64,84 +64,164 @@ function Unread.envelopes(id)
   return found
 end
 
--- Remove and return the unread messages that were posted to a job's key, without decoding all their envelopes. The message that
--- started the job is left behind, because it could otherwise start one job after another forever.
--- Returns nil if there are no such messages, and otherwise a table:
--- - `links` and `counts` are flat lists of fields and values, to be written to another job's links and link counters.
--- - `envelopes` has the `arrival` and `text` of each message's envelope.
--- - `first` is the envelope that arrived first.
-function Unread.take(id)
-  local inboxes, counts = {}, Links.counts_key(id)
-  for _, field in ipairs(call('HKEYS', counts)) do
-    local inbox = Unread.inbox_of(field)
-    if inbox then inboxes[#inboxes + 1] = inbox end
+-- Rename a hash. A Redis user need not be allowed to run RENAME, and then the hash is copied.
+function Unread.rename(from, to)
+  if not redis.pcall('RENAME', from, to).err then return end
+  call_batched('HSET', to, call('HGETALL', from))
+  call('DEL', from)
+end
+
+-- Return a job's link counters as a table of numbers for each link name.
+function Unread.counters(id)
+  local flat, counters = call('HGETALL', Links.counts_key(id)), {}
+  for at = 1, #flat, 2 do
+    local name = Links.name(flat[at])
+    counters[name] = counters[name] or {}
+    counters[name][flat[at]:sub(#name + 2)] = tonumber(flat[at + 1])
   end
-  if #inboxes == 0 then return nil end
-  local all = call('HGETALL', Links.key(id))
-  local stored = {} -- the packed links, by field
-  for at = 1, #all, 2 do stored[all[at]] = all[at + 1] end
-  local taken = {links = {}, counts = {}, envelopes = {}}
-  local fields = {} -- of the links that are taken
-  local arrivals = {} -- the set of the taken messages' arrivals, as digits
-  local latest = 0
-  local function take(field)
-    fields[#fields + 1] = field
-    taken.links[#taken.links + 1] = field
-    taken.links[#taken.links + 1] = stored[field]
-  end
-  local function count(field, value)
-    taken.counts[#taken.counts + 1] = field
-    taken.counts[#taken.counts + 1] = value
-  end
-  for _, inbox in ipairs(inboxes) do
-    local name = Unread.envelopes_name(inbox)
-    local size = 0
-    local lowest, highest -- the numbers of the messages that are taken
-    local first, last = unpack(call('HMGET', counts, inbox .. '\0first', name .. '\0last'))
-    for n = tonumber(first) or 1, tonumber(last) do
-      local envelope_field, message_field = Links.field(name, n), Links.field(inbox, n)
-      local link = stored[envelope_field] and cmsgpack.unpack(stored[envelope_field])
-      -- An envelope with this job's id belongs to the message that started the job. That message comes first, so once a message
-      -- has been taken (`lowest` is set), no further envelope needs decoding.
-      if link and (lowest or Unread.decode(link[LINK_RESULT]).id ~= id) then
-        local envelope = {arrival = Links.arrival(link), text = link[LINK_RESULT]}
-        if not taken.first or envelope.arrival < taken.first.arrival then taken.first = envelope end
-        taken.envelopes[#taken.envelopes + 1] = envelope
-        arrivals[link[LINK_REASON]] = true
-        latest = math.max(latest, envelope.arrival)
-        local message = cmsgpack.unpack(stored[message_field])
-        size = size + #message[LINK_RESULT] + MESSAGE_SIZE
-        lowest = lowest or n
-        highest = n
-        take(envelope_field)
-        take(message_field)
+  return counters
+end
+
+-- Divide the messages `first` to `last` of an inbox into those that stay with the job and those that move. Each part has the
+-- numbers `first` and `last`, unless it is empty. The part that stays also has its `size`, the `fields` of its links, and the
+-- number `starter` of the message that started the job. `is_dense` means that each number has a message with an envelope. Only
+-- the first message can then stay, so the others are not examined.
+function Unread.divide(id, inbox, first, last, is_dense)
+  local name, stays, moves = Unread.envelopes_name(inbox), {size = 0, fields = {}}, {}
+  for n = first, last do
+    local has_envelope = Links.has(id, name, n)
+    -- The message that started the job has the first envelope, whose job has this job's id.
+    if has_envelope and (moves.first or Unread.decode(Links.find(id, name, n)[LINK_RESULT]).id ~= id) then
+      moves.first = moves.first or n
+      moves.last = is_dense and last or n
+      if is_dense then break end
+    else
+      local message = Links.find(id, inbox, n)
+      if message then
+        stays.first, stays.last = stays.first or n, n
+        stays.size = stays.size + #message[LINK_RESULT] + MESSAGE_SIZE
+        table.insert(stays.fields, Links.field(inbox, n))
+      end
+      if has_envelope then
+        stays.starter = n
+        table.insert(stays.fields, Links.field(name, n))
       end
     end
-    if lowest then
-      count(inbox .. '\0first', lowest)
-      count(inbox .. '\0last', highest)
-      count(inbox .. '\0size', size)
-      count(name .. '\0first', lowest)
-      count(name .. '\0last', highest)
+  end
+  return stays, moves
+end
+
+-- Store the counters of a job's links with this name, or delete them if `first` is nil. Only an inbox has a `size`.
+function Unread.set_counters(id, name, first, last, size)
+  local counts = Links.counts_key(id)
+  if not first then return call('HDEL', counts, name .. '\0first', name .. '\0last', name .. '\0size') end
+  call('HSET', counts, name .. '\0first', first, name .. '\0last', last)
+  if size then call('HSET', counts, name .. '\0size', size) end
+end
+
+-- Copy those of these fields that a hash has into the table `packed`. Returns their number.
+function Unread.read_into(packed, key, fields)
+  local found = 0
+  for at = 1, #fields, UNPACK_BATCH do
+    local values = call('HMGET', key, unpack(fields, at, math.min(at + UNPACK_BATCH - 1, #fields)))
+    for number, value in ipairs(values) do
+      if value then packed[fields[at + number - 1]], found = value, found + 1 end
     end
   end
-  if not taken.first then return nil end
-  -- The link that records a message's id has the same arrival as the message. Take those links too.
-  local ids = 0 -- how many such links are taken
-  for at = 1, #all, 2 do
-    local field, packed = all[at], all[at + 1]
-    if field:sub(1, #POSTED) == POSTED and arrivals[cmsgpack.unpack(packed)[LINK_REASON] or ''] then
-      take(field)
-      ids = ids + 1
+  return found
+end
+
+-- Return the fields that a job's links may have, apart from the ids of its messages, its envelopes and the messages of
+-- `inboxes`.
+function Unread.other_fields(counters, inboxes)
+  local fields = {}
+  for name, each in pairs(counters) do
+    if not inboxes[name] and name:sub(-#ENVELOPE) ~= ENVELOPE then
+      fields[#fields + 1] = Links.field(name, 0)
+      for n = each.first or 1, each.last or 0 do fields[#fields + 1] = Links.field(name, n) end
     end
   end
-  count('\0arrival', string.format('%.0f', latest))
-  if ids > 0 then
-    count(POSTED .. '\0count', ids)
-    call('HINCRBY', counts, POSTED .. '\0count', -ids)
+  return fields
+end
+
+-- Copy the links that record the ids of the messages that stay with a job into the table `staying`. Returns their number.
+-- `moves_from` has the arrival of each inbox's first message that moves, by the prefix of the names of that inbox's ids.
+-- No counter leads to the ids of the messages that the job has read, so all ids are examined.
+function Unread.read_staying_ids(staying, id, moves_from)
+  local cursor, found = '0', 0
+  repeat
+    local page = call('HSCAN', Links.key(id), cursor, 'MATCH', POSTED .. '*', 'COUNT', 1000000)
+    local flat = page[2]
+    for at = 1, #flat, 2 do
+      local field, link = flat[at], cmsgpack.unpack(flat[at + 1])
+      local from = moves_from[field:sub(1, field:find('\30', 1, true))]
+      -- The link has a result only if its message was posted to the key.
+      local moves = from and link[LINK_RESULT] and (Links.arrival(link) or -1) >= from
+      if not moves and not staying[field] then staying[field], found = flat[at + 1], found + 1 end
+    end
+    cursor = page[1]
+  until cursor == '0'
+  return found
+end
+
+-- Move all links of a job to the hash of `parcel`, except those in `staying`, a table of packed links by field.
+function Unread.move_links(id, parcel, staying)
+  local fields, flat = {}, {}
+  for field, packed in pairs(staying) do
+    fields[#fields + 1] = field
+    flat[#flat + 1] = field
+    flat[#flat + 1] = packed
   end
-  call_batched('HDEL', Links.key(id), fields)
-  return taken
+  Unread.rename(Links.key(id), Links.key(parcel))
+  call_batched('HDEL', Links.key(parcel), fields)
+  call_batched('HSET', Links.key(id), flat)
+end
+
+-- Remove the unread messages that were posted to a job's key, with their envelopes and ids. The message that started the job is
+-- left behind, because it could otherwise start one job after another forever.
+-- A backlog passes through many jobs, so it is not copied. The job's whole hash is renamed, and the job gets back what stays.
+-- Returns nil if there are no such messages, and otherwise a table:
+-- - `parcel` takes the place of a job's id in the keys of the removed links and their counters.
+-- - `first` is the link of the envelope that arrived first.
+function Unread.take(id)
+  local counters, key = Unread.counters(id), Links.key(id)
+  local id_count = counters[POSTED] and counters[POSTED].count or 0
+  local inboxes, numbers = {}, 0 -- the counters of each inbox that has envelopes, and how many numbers these inboxes span
+  for name, each in pairs(counters) do
+    if name:sub(-#INBOX) == INBOX and each.last and counters[Unread.envelopes_name(name)] then
+      inboxes[name] = each
+      numbers = numbers + each.last - (each.first or 1) + 1
+    end
+  end
+  if numbers == 0 then return nil end
+  local staying = {} -- the packed links that stay, by field
+  local other_count = Unread.read_into(staying, key, Unread.other_fields(counters, inboxes))
+  local is_dense = call('HLEN', key) == other_count + id_count + 2 * numbers
+  local parcel, first, latest, moves_from = id .. ':unread', nil, 0, {}
+  for inbox, each in pairs(inboxes) do
+    local name = Unread.envelopes_name(inbox)
+    local stays, moves = Unread.divide(id, inbox, each.first or 1, each.last, is_dense)
+    Unread.read_into(staying, key, stays.fields)
+    if moves.first then
+      local head = Links.find(id, name, moves.first)
+      if not first or Links.arrival(head) < Links.arrival(first) then first = head end
+      latest = math.max(latest, Links.arrival(Links.find(id, name, moves.last)))
+      moves_from[POSTED .. inbox:sub(1, -#INBOX - 1) .. '\30'] = Links.arrival(head)
+      Unread.set_counters(parcel, inbox, moves.first, moves.last, each.size - stays.size)
+      Unread.set_counters(parcel, name, moves.first, moves.last)
+      Unread.set_counters(id, inbox, stays.first, stays.last, stays.size)
+      Unread.set_counters(id, name, stays.starter, stays.starter)
+    end
+  end
+  if not first then return nil end
+  call('HSET', Links.counts_key(parcel), '\0arrival', string.format('%.0f', latest))
+  if id_count > 0 then
+    local left = Unread.read_staying_ids(staying, id, moves_from)
+    call('HSET', Links.counts_key(id), POSTED .. '\0count', left)
+    if left < id_count then call('HSET', Links.counts_key(parcel), POSTED .. '\0count', id_count - left) end
+  end
+  Unread.move_links(id, parcel, staying)
+  return {parcel = parcel, first = first}
 end
 
 -- Let a message be posted again, by deleting the lasting key `id_key` that records the message's id. The parameter `id` is not
