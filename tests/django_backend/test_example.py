@@ -25,7 +25,7 @@ def test_a_worker_confirms_an_order_and_the_example_passes_its_test(tmp_path):
     manage("migrate")
     manage("shell", "-c", CLIENT + "client.post('/', {'item': 'tea'})")
     manage("rota", "worker", "--burst")
-    pages = manage("shell", "-c", CLIENT + "print(client.get('/').text, client.get('/rota/').url)")
+    pages = manage("shell", "-c", CLIENT + "print(client.get('/').text, client.get('/rota', follow=True).redirect_chain)")
     assert "tea: confirmed" in pages
     assert "/admin/login/" in pages
     assert "Ran 1 test" in manage("test")
