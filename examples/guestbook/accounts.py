@@ -21,6 +21,7 @@ REFUSAL = (
     f"After {TRIES} wrong passwords its owner gets a letter with a link that unlocks it."
 )
 """One message for every reason, so that it does not reveal who has an account."""
+CONFIRM_FIRST = "That password is from a later sign-up. To use it, follow the link in your letter."
 
 
 def sign_up(session: Session, letters: Letters, *, name: str, email: str, digest: str, now: int) -> None:
@@ -53,34 +54,45 @@ def _sign_up_again(session: Session, letters: Letters, further: SignUp) -> None:
 
 @dataclass(frozen=True)
 class Check:
-    """Whether a password is correct, and the hash that it was checked against."""
+    """The result of verifying a password."""
 
     right: bool
     digest: str | None
+    """The account's hash at that time."""
+    further: int | None
+    """The id of the further sign-up that has this password, unless it is the account's own."""
 
 
-def check(session: Session, email: str, password: str, further: SignUp | None = None) -> Check:
-    """Verify the password of an account, or of a further sign-up.
+def check(session: Session, email: str, password: str, linked: SignUp | None = None) -> Check:
+    """Verify a password against a link's sign-up, the account, and the latest sign-up of an unconfirmed account.
 
     This takes the same time whether or not the account exists.
     Hashing is slow, so it happens outside the write transaction, which would block other requests.
     """
-    digest = further.password if further else session.scalar(select(Account.password).where(Account.address == email.lower()))
+    has_address = Account.address == email.lower()
+    digest = session.scalar(select(Account.password).where(has_address))
+    furthers = select(SignUp).join(Account).where(has_address, Account.confirmed_at.is_(None))
+    latest = session.scalar(furthers.order_by(SignUp.id.desc()).limit(1))
+    candidates = [(None, digest), (latest.id, latest.password) if latest else (None, None)]
+    if linked:
+        candidates.insert(0, (linked.id, linked.password))
     session.rollback()
-    right = passwords.is_right(password, digest or passwords.NOBODYS)
-    return Check(right and digest is not None, digest)
+    matches = [id for id, each in candidates if passwords.is_right(password, each or passwords.NOBODYS) and each]
+    return Check(bool(matches), digest, matches[0] if matches else None)
 
 
 def sign_in(session: Session, letters: Letters, *, email: str, checked: Check, now: int) -> Account | None:
     """Return the account if the password is correct and the account is not locked.
 
+    Anyone can sign up again, so the password of a further sign-up must sign nobody in without a link.
     Every wrong password is counted, even in concurrent requests. The last allowed one locks the account and enqueues an email.
     Other failures enqueue it too and roll it back, so that timing does not reveal who has an account.
     """
     account = session.scalar(select(Account).where(Account.address == email.lower()).with_for_update(of=Account))
     tried = account if account and account.locked_at is None and account.password == checked.digest else None
     if tried and checked.right:
-        tried.wrong_passwords = 0
+        if checked.further is None:
+            tried.wrong_passwords = 0
         return tried
     if tried:
         tried.wrong_passwords += 1
@@ -131,8 +143,9 @@ def sign_up_of(session: Session, links: Links, token: str) -> SignUp | None:
     return None if payload is None or payload.sign_up is None else session.get(SignUp, payload.sign_up)
 
 
-def adopt(account: Account, further: SignUp) -> None:
+def adopt(session: Session, account: Account, sign_up: int) -> None:
     """Give an unconfirmed account a further sign-up's values. The new password ends the account's sessions."""
+    further = session.get_one(SignUp, sign_up)
     account.name, account.email, account.password = further.name, further.email, further.password
     unlock(account)
 

@@ -88,7 +88,8 @@ def mail_address(_form: object, field: Any) -> None:
 
 
 def not_the_address(form: Any, field: Any) -> None:
-    if "email" in form and field.data and field.data.lower() == stripped(form.email.data).lower():
+    address = form.email.data if "email" in form else form.address
+    if field.data and field.data.lower() == stripped(address).lower():
         raise ValidationError("Choose one that is not your address.")
 
 
@@ -134,6 +135,8 @@ class Forgotten(SafeForm):
 
 
 class NewPassword(SafeForm):
+    address = ""
+    """That of the account, which the form does not ask for."""
     password = PasswordField(
         "New password",
         NEW_PASSWORD,

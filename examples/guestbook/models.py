@@ -32,7 +32,7 @@ class Account(Base):
 
 
 class SignUp(Base):
-    """A further sign-up for an unconfirmed address. Its values replace the account's when its own link is confirmed."""
+    """A further sign-up for an unconfirmed address. A link that gets its password gives the account its values."""
 
     __tablename__ = "sign_ups"
 

@@ -8,6 +8,8 @@ import time
 import pytest
 from sqlalchemy import event, text
 
+from examples.guestbook.accounts import TRIES
+
 from . import conftest
 from .conftest import ADA, MakeSite, Site, Visitor, links_in, path_in, shown, text_of
 
@@ -128,11 +130,41 @@ def test_a_link_confirms_the_name_and_password_of_its_own_sign_up(any_site: Site
         any_site.visitor().send("/sign-up", **ADA if number == own else theirs)
     links = [path_in(letter, "confirm") for letter in any_site.letters()]
     stranger.send("/sign-in", **theirs)
-    assert "do not belong together" in shown(ada.send(links[own], password=theirs["password"]))
+    assert "do not belong together" in shown(ada.send(links[own], password="that of nobody"))
     assert "Your address is confirmed" in shown(ada.send(links[own], password=ADA["password"]))
     assert "Mine Ada" in shown(ada.send("/", text="Mine"))
     assert "Sign up" in stranger.see("/")
     assert {ada.client.get(link).status_code for link in links} == {410}
+
+
+@pytest.mark.parametrize("link", [0, 1])
+def test_the_password_of_a_second_sign_up_locks_nothing_and_works_on_either_link(site: Site, link: int) -> None:
+    ada, again = site.visitor(), ADA | {"name": "Ada L", "password": "her second password"}
+    for fields in (ADA, again):
+        ada.send("/sign-up", **fields)
+    for _ in range(TRIES):
+        assert "from a later sign-up" in shown(ada.send("/sign-in", **again))
+    assert "Sign up" in ada.see("/")
+    assert "is confirmed" in shown(ada.send(path_in(site.letters()[link], "confirm"), password=again["password"]))
+    assert "Welcome, Ada L" in shown(site.visitor().send("/sign-in", **again))
+
+
+def test_wrong_passwords_on_a_second_link_lock_the_account_although_its_password_is_right_in_between(site: Site) -> None:
+    visitor, again = site.visitor(), ADA | {"password": "her second password"}
+    for fields in (ADA, again):
+        visitor.send("/sign-up", **fields)
+    link = path_in(site.letter(), "confirm")
+    for number in range(TRIES):
+        visitor.send("/sign-in", **again)
+        visitor.send(link, password=f"a guess, number {number}")
+    assert site.letter()["Subject"] == "Your account is locked"
+    assert "or the account is locked" in shown(visitor.send(link, password=again["password"]))
+
+
+def test_a_reset_refuses_the_address_as_the_password(site: Site) -> None:
+    ada = site.ada()
+    ada.send("/resets", email=ADA["email"])
+    assert "not your address" in shown(ada.send(path_in(site.letter(), "resets"), password=ADA["email"].upper()))
 
 
 def test_signing_up_with_anothers_address_gains_nothing_when_its_owner_confirms(site: Site) -> None:

@@ -34,7 +34,9 @@ def reset(token: str) -> str | Response | tuple[str, int]:
     with book.database.reading() as reading:
         account = accounts.of_token(reading, book.links, "reset", token)
         asks_name = account is not None and account.confirmed_at is None
+        address = "" if account is None else account.address
     form = forms.NewNameAndPassword.here() if asks_name else forms.NewPassword.here()
+    form.address = address
     digest = None
     if form.valid():
         paced("reset")

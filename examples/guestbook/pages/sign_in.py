@@ -25,6 +25,9 @@ def sign_in() -> str | Response | tuple[str, int]:
         noted("wrong password", email)
         form.refuse(accounts.REFUSAL)
         return render_template("sign_in.html", form=form), 422
+    if checked.further is not None:
+        form.refuse(accounts.CONFIRM_FIRST)
+        return render_template("sign_in.html", form=form), 422
     welcome(account)
     flash(f"Welcome, {account.name}.")
     return redirect(url_for("entries.read"), 303)

@@ -48,12 +48,12 @@ def confirm(token: str) -> str | Response | tuple[str, int]:
         return render_template("link.html", what="confirm"), 410
     if checked is None:
         return render_template("confirm.html", form=form, email=account.email), 422 if form.errors else 200
-    if checked.right and (further := accounts.sign_up_of(database(), book.links, token)):
-        accounts.adopt(account, further)
     signed_in = accounts.sign_in(database(), book.letters, email=account.address, checked=checked, now=book.now())
     if signed_in is None:
         form.refuse(accounts.REFUSAL)
         return render_template("confirm.html", form=form, email=account.email), 422
+    if checked.further is not None:
+        accounts.adopt(database(), signed_in, checked.further)
     accounts.confirm(signed_in, book.now())
     welcome(signed_in)
     flash("Your address is confirmed. Welcome!")
