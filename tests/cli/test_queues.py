@@ -15,7 +15,7 @@ from support.workers import eventually, working
 pytestmark = pytest.mark.slow
 
 QUEUE = {"name", "states", "jobs", "oldest_run_at", "paused", "paused_at", "paused_until", "paused_by"}
-QUEUE |= {"ordered", "ordered_since", "ordered_is_partial"}
+QUEUE |= {"ordered", "ordered_since", "ordered_is_partial", "longest_head", "longest_backlog"}
 
 
 def queue(call: Call, name: str) -> dict[str, Any]:

@@ -320,6 +320,14 @@ def test_a_workflow_is_followed_through_its_graph_and_retried(visits: Visits, me
         page.goto(f"{url}/jobs/{root.id}")
         usable(page)
 
+        flow.square.using(sequence="customer:7").enqueue_many([(1,), (2,), (3,)])
+        page.goto(f"{url}/workflows")
+        expect(page.locator("tbody tr")).to_have_count(3)  # `root`, `total` and `last`, but no ordered job
+        page.goto(f"{url}/queues")
+        usable(page)
+        page.get_by_role("link", name="longest 2").click()
+        expect(page.get_by_role("link", name="customer:7")).to_be_visible()
+
 
 @pytest.mark.parametrize("screen", SCREENS)
 @pytest.mark.full(unless="phone")

@@ -138,6 +138,8 @@ def queue_record(queue: Queue) -> Record:
         "ordered": queue.ordered,
         "ordered_since": iso_timestamp(queue.ordered_since),
         "ordered_is_partial": queue.ordered_is_partial,
+        "longest_head": queue.longest_head,
+        "longest_backlog": queue.longest_backlog,
     }
 
 

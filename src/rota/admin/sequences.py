@@ -46,6 +46,11 @@ class OrderedBacklog(Struct, frozen=True):
         return sum(each.jobs for each in self.sequences)
 
     @property
+    def longest(self) -> SequenceLoad | None:
+        """The sequence with the most jobs behind its head."""
+        return max(self.sequences, key=lambda each: each.jobs, default=None)
+
+    @property
     def wait(self) -> Micros:
         return max((each.wait for each in self.sequences), default=0)
 

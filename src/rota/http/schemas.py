@@ -98,6 +98,8 @@ SHARED: dict[str, Schema] = {
         ordered=INTEGER,
         ordered_since=nullable(TIME),
         ordered_is_partial=BOOLEAN,
+        longest_head=nullable(TEXT),
+        longest_backlog=INTEGER,
     ),
     "Health": record(
         ok=BOOLEAN, problems=array(record(kind=TEXT, name=TEXT, severity=TEXT, text=TEXT, jobs=INTEGER, job=nullable(TEXT)))

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import html
+import re
 from typing import Any
 
 import pytest
 from click.testing import CliRunner
 
 from admin.health.test_hangs import succeeded
-from dashboard.shop import client_of, text
+from dashboard.shop import client_of, listed, text
 from rota import Job, Limit, Retry, Rota
 from rota._utils.clock import SECOND
 from rota.admin import sequences
@@ -131,8 +133,23 @@ def test_ordered_backlog_has_its_own_figures_and_adds_no_demand(clocked: Rota, c
     names = ("queue_ordered_jobs", "queue_demand", "queue_wait_seconds", "ordered_jobs_incomplete")
     assert [gauge(clocked, f"rota_{name}") for name in names] == [3, 1, 0, 0]
     page = text(client_of(clocked).get("/queues"))
-    assert "3 wait 45" in page
+    assert " wait 45" in page
     assert "Empty" not in page.replace("Empty in", "")
+
+
+def test_the_longest_sequence_and_its_problem_lead_to_its_jobs(clocked: Rota, clock: Clock) -> None:
+    ordered(clocked, 2, "short")
+    head, *behind = ordered(clocked, 4, "long")
+    ordered(clocked, 2, "other")
+    clock.forward(100)
+    [queue] = clocked.queues()
+    assert (queue.longest_head, queue.longest_backlog) == (head.id, 3)
+    client = client_of(clocked, max_wait=60)
+    assert re.search(f"jobs/{head.id}[^>]*>longest 3<", client.get("/queues").text)
+    [problem] = [each for each in client.get("/").text.split("<p>") if "has waited in a sequence" in each]
+    [(jobs, label), (_, job_label)] = re.findall(r'<a href="\.?/?([^"]+)">([^<]+)</a>', problem.partition("</p>")[0])
+    assert (label, job_label) == ("5 jobs", "View job")
+    assert {job.id for job in behind} <= set(listed(client.get("/" + html.unescape(jobs))))
 
 
 def test_figures_of_a_partial_sample_are_shown_as_lower_bounds(

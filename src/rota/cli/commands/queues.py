@@ -8,7 +8,7 @@ from datetime import datetime
 import click
 
 from rota._utils.clock import Micros, to_datetime
-from rota._utils.formats import elapsed
+from rota._utils.formats import elapsed, plural
 from rota.admin import queues as admin
 from rota.admin.counts import unfinished_by_queue
 from rota.admin.queues import Queue
@@ -57,6 +57,11 @@ def queues(ctx: click.Context, as_json: bool) -> None:
         write_table(queue_columns(found), [queue_cells(queue, now) for queue in found])
     else:
         echo("no queues")
+    for queue in found:
+        if queue.longest_head is not None:
+            sample = " that was examined" if queue.ordered_is_partial else ""
+            backlog = f"{plural(queue.longest_backlog)} behind job {queue.longest_head}"
+            echo(f"{queue.name}: the longest sequence{sample} has {backlog}")
     if ALL_QUEUES in app.store.paused(now).queues:
         echo(f"every queue is paused, new ones too: end that with {resume_command(ALL_QUEUES)}")
 
