@@ -92,6 +92,7 @@ def _own_jobs(context: Context, query: ListQuery) -> Response:
 async def steps(context: Context) -> Response:
     """Values and errors are left out, because a grant to read a job's result does not extend to its inner workings."""
     context.require("monitor")
+    context.require_all_jobs("see the steps of a job")
     row = (await context.job("read")).row
 
     def read() -> Response:

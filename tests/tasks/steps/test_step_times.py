@@ -135,3 +135,4 @@ def test_operators_see_the_times(app, clock):
     step = {"name": "nap [redacted]", "kind": "sleep", "ended_at": at(42).isoformat(), "took": 42}
     assert get().json() == {"steps": [step], "earlier": 0}
     assert [get(actions=[action]).status_code for action in ("read", "monitor")] == [403, 403]
+    assert get(tasks=["flow"]).status_code == 403
