@@ -195,6 +195,6 @@ def test_a_description_outlines_the_json_and_locates_a_mismatch() -> None:
 def test_a_description_is_bounded_and_never_raises() -> None:
     wide = make_dataclass("Wide", [(f"field_{number}", int) for number in range(1_000)])
     assert len(describe_type(wide) or "") in range(1, 4_001)
-    assert describe_type(Annotated[int, []]) == describe_type(int)
+    assert read_type(describe_type(Annotated[int, []])).shape == read_type(describe_type(int)).shape
     assert describe_type(Any) is None
     assert read_type("[]") is None

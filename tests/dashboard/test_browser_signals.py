@@ -21,6 +21,13 @@ class Review(pydantic.BaseModel):
     reviewer: str = pydantic.Field(alias="by")
     report: Path
 
+    @pydantic.field_validator("reviewer")
+    @classmethod
+    def is_known(cls, name: str) -> str:
+        if name != "Ada":
+            raise ValueError("no such reviewer")
+        return name
+
 
 def test_a_signal_that_breaks_the_rules_of_its_model_is_refused_and_corrected(page, memory):
     job = memory.task(name="ask", keep_result=True)(
@@ -35,11 +42,15 @@ def test_a_signal_that_breaks_the_rules_of_its_model_is_refused_and_corrected(pa
         click(page, "Send signal")
         problem = page.locator("form").get_by_role("alert")
         expect(problem).to_contain_text("the required field reviewer is empty")
-        page.get_by_role("textbox", name="reviewer str", exact=True).fill("Ada")
+        reviewer = page.get_by_role("textbox", name="reviewer str", exact=True)
+        reviewer.fill("Eda")
         click(page, "Send signal")
         expect(problem).to_contain_text("value.stars: Input should be less than or equal to 5")
         usable(page)
         page.get_by_label("stars int").fill("5")
+        click(page, "Send signal")
+        expect(problem).to_contain_text("no such reviewer")
+        reviewer.fill("Ada")
         click(page, "Send signal")
         reports(page, "Sent the signal 'review'.")
     memory.drain()

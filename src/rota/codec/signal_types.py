@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import Any
+from enum import EnumType
+from types import NoneType, UnionType
+from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
 import msgspec
 from msgspec import Raw, Struct
@@ -12,20 +14,24 @@ from rota.codec.converters.annotations import name_of, unwrap
 from rota.codec.converters.base import Native
 from rota.codec.converters.build import converter_for
 from rota.codec.registry import REGISTERED
-from rota.codec.shapes import MAX_NAME, Checker, Describer, Shape, outline, shortened
+from rota.codec.shapes import MAX_NAME, SCALARS, Checker, Describer, Shape, outline, shortened
+from rota.codec.type_references import loaded_type, reference_to
 
 _MAX_BYTES = 4_000
 _MAX_DEPTH = 5
 _MAX_PARTS = 500
 _MAX_CACHED = 256
 _MAX_OUTLINE = 600
+_PLAIN = (*SCALARS.values(), NoneType, Ellipsis, Any, list, tuple, set, frozenset, dict, Union, UnionType, Annotated)
 
 
-class SignalType(Struct, frozen=True):
+class SignalType(Struct, frozen=True, omit_defaults=True):
     """A description as `describe_type` writes it. `str()` gives the name and an outline of the JSON."""
 
     name: str
     shape: Shape
+    reference: Any = None
+    """Set if the type may have rules beyond its shape: its `reference_to`, or an empty string if it has none."""
 
     def __str__(self) -> str:
         text = outline(self.shape)
@@ -41,6 +47,11 @@ class SignalType(Struct, frozen=True):
         """
         mismatches = Checker(is_strict).mismatches(self.shape, Raw(value.strip().encode()), "value")
         return next((each.message for each in mismatches), None)
+
+    def own_type(self) -> object | None:
+        """Return the described type, if this process has loaded it and it still has this description."""
+        kind = loaded_type(self.reference)
+        return kind if kind is not None and read_type(describe_type(kind)) == self else None
 
 
 def describe_type(kind: object) -> str | None:
@@ -74,8 +85,23 @@ def _describe(kind: object) -> str | None:
             return None
         name = shortened(name_of(kind), MAX_NAME)
         converter = converter_for(kind, name) or Native(kind)
+        reference = None if _is_plain(kind) else _reference(kind)
         for depth in range(_MAX_DEPTH, -1, -1):
-            text = msgspec.json.encode(SignalType(name, Describer(_MAX_PARTS).describe(converter, depth, name)))
+            text = msgspec.json.encode(SignalType(name, Describer(_MAX_PARTS).describe(converter, depth, name), reference))
             if len(text) <= _MAX_BYTES:
                 return text.decode()
     return None
+
+
+def _is_plain(kind: object) -> bool:
+    """Return whether a type has no code of its own, so that its shape says all."""
+    if (origin := get_origin(kind)) is not None:
+        return origin is Literal or (origin in _PLAIN and all(map(_is_plain, get_args(kind))))
+    return kind in _PLAIN or isinstance(kind, msgspec.Meta | EnumType)
+
+
+def _reference(kind: object) -> Any:
+    try:
+        return reference_to(kind)
+    except LookupError:
+        return ""

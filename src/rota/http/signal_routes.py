@@ -51,7 +51,7 @@ def _post(context: Context, job: JobRow, name: str, message_id: str | None, body
     refuse_placeholder(context, name, text)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
-    refuse_mismatch(check_message(context.app.store, id, name, text, message_id))
+    refuse_mismatch(check_message(context.app.store, id, name, text, message_id).by_own_type(context.app, job, text))
     added = context.app.get(id).post(name, value, message_id)
     if added:
         context.audit("post", f"posted a message {shown!r} to job {id}", [id])
@@ -64,7 +64,7 @@ def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> R
     app = context.app
     text, value = _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
-    check = check_signal(app.store, id, name, text, is_strict=context.signed_link is None)
+    check = check_signal(app.store, id, name, text, is_strict=context.signed_link is None).by_own_type(app, job, text)
     refuse_mismatch(check)
     if context.signed_link is None:
         refuse_placeholder(context, name, text)

@@ -14,7 +14,7 @@ from rota.admin.audit import pauses_by, schedule_subject
 from rota.admin.records import enqueued_record, iso_timestamp, schedule_record
 from rota.admin.schedules import Schedule, listed_stored, run_states
 from rota.app import Rota
-from rota.app.schedules import ScheduleEdit
+from rota.app.schedules import UNCHECKED_ARGUMENTS, ScheduleEdit
 from rota.cli.audit import audit
 from rota.cli.commands.send import as_declared, parse_call
 from rota.cli.loader.options import app_or_url_options, current_time, open_app, open_existing_app
@@ -301,6 +301,8 @@ def _save(ctx: click.Context, /, *, new: bool, task: str, name: str, dry_run: bo
     if form == ScheduleForm():
         raise click.UsageError("nothing to change: pass new arguments, or an option such as --cron")
     change = ScheduleEdit.from_form(app._core.client, task, name, form, new=new)
+    if (new or form.args is not None) and task not in app.tasks:
+        echo(UNCHECKED_ARGUMENTS, err=True)
     if dry_run:
         stored = change.preview().stored
         assert stored is not None

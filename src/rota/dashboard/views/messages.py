@@ -33,7 +33,8 @@ def post(page: Page) -> Response:
         raw = raw_json(value)
         message_id = values.get("message_id")
         check_value(page.site.redactor, true_name, value)
-        check = check_message(page.store, job.id, true_name, value, message_id).without(shown.secrets)
+        check = check_message(page.store, job.id, true_name, value, message_id)
+        check = check.by_own_type(page.app, job, value).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the message's type: {check.mismatch}", misfit=True)
         added = page.app.get(job.id).post(true_name, raw, message_id)
@@ -46,7 +47,7 @@ def post(page: Page) -> Response:
     page.audit("post", f"posted a message {name!r} to job {job.id}{overridden}", ids=[job.id])
     if check.warning:
         return page.redirect(target, f"Posted, but {check.warning}{'' if check.warning[-1] in '?…' else '.'}", succeeded=False)
-    return page.redirect(target, f"Posted a message {name!r}.")
+    return page.redirect(target, f"Posted a message {name!r}. {check.unchecked or ''}".rstrip())
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:

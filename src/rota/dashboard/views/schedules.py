@@ -12,7 +12,7 @@ from werkzeug.wrappers import Response
 from rota._utils.clock import SECOND, Micros
 from rota.admin.audit import AuditRecord, pauses_by, schedule_subject
 from rota.admin.schedules import Schedule, listed_stored, run_states
-from rota.app.schedules import ScheduleEdit
+from rota.app.schedules import UNCHECKED_ARGUMENTS, ScheduleEdit
 from rota.codec.typed_json import check_typed, is_too_deep
 from rota.codec.values import brief
 from rota.dashboard import forms, states
@@ -144,7 +144,8 @@ def save(page: Page) -> Response:
         return refused_form(page, str(error), 400)
     if not is_changed:
         return _unchanged(page, task, name, "already had these values")
-    return _done(page, "add" if new else "edit", "added" if new else "edited", task, name)
+    note = f" {UNCHECKED_ARGUMENTS}" if (new or entered.args is not None) and task not in page.app.tasks else ""
+    return _done(page, "add" if new else "edit", "added" if new else "edited", task, name, note=note)
 
 
 def _preview(stored: StoredSchedule, now: Micros) -> Schedule:
@@ -209,10 +210,10 @@ def _pauses(page: Page, schedules: Iterable[Schedule]) -> dict[tuple[str, str], 
     return pauses_by(page.store, [(each.task, each.name) for each in schedules if each.status == "paused"])
 
 
-def _done(page: Page, action: str, verb: str, task: str, name: str, target: str | None = None) -> Response:
+def _done(page: Page, action: str, verb: str, task: str, name: str, target: str | None = None, note: str = "") -> Response:
     text = f"{verb} schedule {name!r} of task {task!r}"
     page.audit(action, text, subject=schedule_subject(task, name))
-    return page.redirect(target or local_url("schedules/show", task=task, name=name), f"{text[0].upper()}{text[1:]}.")
+    return page.redirect(target or local_url("schedules/show", task=task, name=name), f"{text[0].upper()}{text[1:]}.{note}")
 
 
 def _render_form(

@@ -29,7 +29,7 @@ def send(page: Page) -> Response:
     try:
         raw = raw_json(value := read_value(values, marks_of(page.store, job).expected.get(true_name)))
         check_value(page.site.redactor, true_name, value)
-        check = check_signal(page.store, job.id, true_name, value).without(shown.secrets)
+        check = check_signal(page.store, job.id, true_name, value).by_own_type(page.app, job, value).without(shown.secrets)
         if check.mismatch and "force" not in values:
             return _render(page, job, f"the value does not fit the signal's type: {check.mismatch}", misfit=True)
         sent = page.app.signal(job.id, true_name, raw, keep="keep" in values)
@@ -46,7 +46,8 @@ def send(page: Page) -> Response:
         return page.redirect(target, late, succeeded=False)
     if check.warning:
         return page.redirect(target, f"Sent, but {check.warning}{'' if check.warning[-1] in '?…' else '.'}", succeeded=False)
-    return page.redirect(target, f"Sent the signal {name!r}.{' Retry the job to deliver it.' if job.state.final else ''}")
+    sentences = [f"Sent the signal {name!r}.", "Retry the job to deliver it." if job.state.final else None, check.unchecked]
+    return page.redirect(target, " ".join(filter(None, sentences)))
 
 
 def _render(page: Page, job: JobRow, problem: str | None = None, *, misfit: bool = False) -> Response:

@@ -51,7 +51,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     if stopped and not keep:
         raise MoveRefused(f"job {id} has finished ({state}): pass --keep to keep the signal for its retry")
     check_value(app._core.redactor(), name, value)
-    check = check_signal(app.store, id, name, value).without(shown.secrets)
+    check = check_signal(app.store, id, name, value).by_own_type(app, job, value).without(shown.secrets)
     if check.mismatch and not force:
         sent = late = False
         problem = (
@@ -74,8 +74,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
         echo(f"{id}  was not signalled: {problem}", err=True)
     if not sent:
         ctx.exit(1)
-    if check.warning:
-        echo(f"warning: {check.warning}", err=True)
+    _warn(check)
 
 
 @click.command(short_help="Post a message to a job.")
@@ -105,7 +104,7 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
     shown = shown_steps(app, job.row)
     name = shown.true_name(name)
     check_value(app._core.redactor(), name, value)
-    check = check_message(app.store, id, name, value, message_id).without(shown.secrets)
+    check = check_message(app.store, id, name, value, message_id).by_own_type(app, job.row, value).without(shown.secrets)
     refused = check.mismatch is not None and not force
     if added := not refused and job.post(name, raw, message_id):
         overridden = ", overriding its type" if check.mismatch else ""
@@ -119,8 +118,14 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
         echo(f"{id}  {'posted' if added else 'has had a message with that id, so nothing was added'}")
     if refused:
         ctx.exit(1)
+    _warn(check)
+
+
+def _warn(check: SignalCheck) -> None:
     if check.warning:
         echo(f"warning: {check.warning}", err=True)
+    if check.unchecked:
+        echo(check.unchecked, err=True)
 
 
 def _raw_value(value: str) -> object:
