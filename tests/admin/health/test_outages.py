@@ -36,7 +36,9 @@ def test_retries_without_any_success_are_a_warning_unless_the_jobs_poll(polls, w
 def test_retried_attempts_are_not_attributed_to_the_error_of_a_failed_job(retried):
     failed = [FailedJob("1", "pay", "default", failed_at=NOW - SECOND, error_type="OSError", error="HTTP 410")]
     problem = failing_task(health(Activity(succeeded=5, failed=1, retried=retried), failed), Usual(), NOW)
-    assert problem.text.endswith("For example: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410")
+    assert problem.text.endswith(
+        "A job that has not recovered: OSError: HTTP 410" if retried else "minutes): OSError: HTTP 410"
+    )
 
 
 def test_the_retry_of_an_outage_excludes_jobs_that_were_abandoned_before_it():
@@ -73,3 +75,12 @@ def test_the_retry_of_a_problem_does_not_grow_when_its_task_recovers(succeeded, 
     for found in (replace(recovered, last_success=NOW - 20 * SECOND), recovered):
         problem = failing_task(found, Usual(), NOW)
         assert (problem.jobs, problem.failed_since) == (6, stray.failed_at + 1)
+
+
+@pytest.mark.parametrize(("age", "errors"), [(600, {"failed": 41}), (1_800, {"failed": 40}), (1_800, {"retried": 40})])
+def test_an_older_error_is_not_blamed_for_an_outage_whose_jobs_were_retried(age, errors):
+    older = [FailedJob("old", "pay", "default", NOW - age * SECOND, "ValueError", "bad card")]
+    streak = Streak("pay", "default", 0, NOW, NOW)
+    before_they_ran = failing_task(health(Activity(**errors), older, streak=streak), Usual(), NOW)
+    assert before_they_ran.text == "pay is failing: ValueError: bad card"
+    assert failing_task(health(Activity(succeeded=40, **errors), older, streak=streak), Usual(), NOW) is None
