@@ -89,7 +89,9 @@ def workers(ctx: click.Context, limit: int, as_json: bool) -> None:
     work = running_jobs(app.store, limit)
     running = work.jobs
     rows = [
-        worker_cells(worker, now) | {"jobs": jobs_cell(_job_count(worker, running))} | _usage_cells(usage.get(worker.id))
+        worker_cells(worker, now)
+        | {"jobs": jobs_cell(_job_count(worker, running), worker.concurrency)}
+        | _usage_cells(usage.get(worker.id))
         for worker in known
     ]
     write_table((*COLUMNS, _SUPERVISOR) if any(worker.supervisor for worker in known) else COLUMNS, rows)
@@ -173,8 +175,10 @@ def worker_cells(worker: WorkerRow, now: Micros) -> dict[str, Cell | str]:
     }
 
 
-def jobs_cell(number: int) -> Cell | str:
-    """Return the cell for a worker's job count."""
+def jobs_cell(number: int, slots: int) -> Cell | str:
+    """Return the cell for a worker's job count. The store counts prefetched jobs as running."""
+    if number > slots:
+        return Cell(f"{slots} (+{number - slots} prefetched)", "yellow")
     return Cell(str(number), "yellow") if number else "-"
 
 

@@ -74,6 +74,8 @@ def _header(snapshot: Snapshot, width: int | None) -> list[str]:
     quiet = f" ({number} quiet)" if (number := sum(row.quiet for row in live)) else ""
     slots = sum(row.concurrency for row in live if not row.quiet)
     running = sum(queue.states[State.RUNNING] for queue in snapshot.queues)
+    extra = sum(max(0, snapshot.load.get(row.id, 0) - row.concurrency) for row in live)
+    prefetched = f" ({extra} prefetched)" if extra else ""
     waits = [queue.waiting_since for queue in snapshot.queues if queue.waiting_since is not None and not queue.paused]
     oldest = f", the oldest waits {elapsed(min(waits), snapshot.now)}" if waits else ""
     # Scheduled jobs that are due are not counted until a worker queues them.
@@ -86,7 +88,9 @@ def _header(snapshot: Snapshot, width: int | None) -> list[str]:
     return [
         Styled(styled(store, bold=True) + " " * gap + clock),
         _cut(
-            f"{plural(len(live), 'worker')}{quiet}{down}, {plural(slots, 'slot')}; {running} running, {due} due{oldest}", width
+            f"{plural(len(live), 'worker')}{quiet}{down}, {plural(slots, 'slot')}; "
+            f"{running} running{prefetched}, {due} due{oldest}",
+            width,
         ),
         _cut(
             f"per second: {_rate(total.enqueued)} in, {_rate(total.succeeded)} succeeded, {_rate(total.failed)} failed, "
@@ -114,7 +118,8 @@ def _workers(snapshot: Snapshot) -> _Section:
     ):
         worker_rates = snapshot.worker_rates.get(row.id, Rates())
         more = {"done/s": _rate_cell(worker_rates.succeeded), "failed/s": _rate_cell(worker_rates.failed)}
-        rows.append(workers.worker_cells(row, snapshot.now) | {"jobs": workers.jobs_cell(snapshot.load.get(row.id, 0))} | more)
+        load = workers.jobs_cell(snapshot.load.get(row.id, 0), row.concurrency)
+        rows.append(workers.worker_cells(row, snapshot.now) | {"jobs": load} | more)
     return _Section("worker", [worker, replace(queues, drop=1), jobs, slots, *rates, lease], rows)
 
 
