@@ -112,7 +112,7 @@ def test_a_job_is_retried_edited_cancelled_and_deleted_from_its_page(visits: Vis
     click(page, "Retry")
     reports(page, "Retried 1 job")
     click(page, "Edit", "link")
-    page.get_by_label("Run at").fill("2099-01-01T09:00")
+    page.get_by_label("Run at (Asia/Tokyo)").fill("2099-01-01T09:00")
     click(page, "Edit 1 job")
     expect(page.locator("#explanation")).to_contain_text("It is due at 1 Jan 2099, 09:00:00")
     assert shop.app.store.get([job.id])[0].due == datetime(2099, 1, 1, tzinfo=UTC).timestamp() * 1_000_000

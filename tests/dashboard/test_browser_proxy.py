@@ -41,4 +41,6 @@ def test_an_operator_signs_in_and_enqueues_through_a_proxy(page: Page, memory: R
         reports(page, "Enqueued greet.")
         refreshed(page)
         assert [each for each in requests if not each[0].startswith(f"{outer}/ops/rota/") or each[1] > 400] == []
+        login.token = "of the next start"
+        expect(page.locator("#stale")).to_contain_text("Not updating: Open the link that rota dashboard printed.")
     assert [json.loads(job.row.args) for job in memory.jobs()] == [{"letter": LETTER, "token": LETTER, "copies": 2}]

@@ -69,12 +69,12 @@ def test_an_old_dialog_does_not_shorten_a_pause(visits, memory):
             click(page, "Pause default")
         ada.locator(":popover-open select").select_option("3600")
         click(bob, "Pause queue")
-        reports(bob, "Paused queue 'default'. Running jobs continue.")
+        reports(bob, "Paused queue 'default'. Running jobs continue, except")
         click(ada, "Pause queue")
         refused(ada, "until it is resumed", "Your pause would last 1 h")
         assert memory.store.pauses()[0].until is None
         click(ada, "Pause anyway")
-        reports(ada, "Paused queue 'default' for 1 h. Running jobs continue.")
+        reports(ada, "Paused queue 'default' for 1 h. Running jobs continue, except")
 
 
 def test_selected_jobs_that_have_succeeded_since_are_left_out(visits, memory, clock):
@@ -139,5 +139,5 @@ def test_the_forms_on_a_keys_page_check_another_key_and_return_to_that_page(visi
         page.get_by_role("button", name="Pause key", exact=True).click()
         refused(page, "until it is resumed")
         click(page, "Pause anyway")
-        reports(page, "no running or held job has the key")
+        reports(page, "no unfinished job has the key")
         expect(page).to_have_url(own)

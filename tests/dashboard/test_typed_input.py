@@ -146,6 +146,15 @@ def test_a_login_returns_to_the_page_of_an_action(memory: Rota) -> None:
     assert client.post("/jobs/change", headers=foreign).location.startswith("/login")
 
 
+@pytest.mark.parametrize("refusal", [redirect("/login"), None])
+def test_an_action_after_the_login_has_expired_is_reported(memory: Rota, refusal: object) -> None:
+    decisions = iter([refusal, "operator"])
+    client = Client(Dashboard(memory, authorize=lambda _: next(decisions)))
+    headers = SAME_ORIGIN | {"Referer": "http://localhost/queues"}
+    reply = client.post("/queues/pause", data={"queue": "mail"}, headers=headers)
+    assert "Your last action was not carried out" in text(client.get("/queues") if refusal else reply)
+
+
 @pytest.mark.parametrize("path", ["/jobs/change", "/jobs/stack", "/queues/pause"])
 def test_the_bare_address_of_an_action_leads_to_its_section(client: Client, path: str) -> None:
     target = urljoin(path, client.get(path).location)

@@ -13,6 +13,7 @@ import pytest
 
 from dashboard.shop import client_of, elements, post, text
 from rota import Limit, current_job
+from rota.admin.limits import pauses
 
 
 @dataclass
@@ -153,6 +154,21 @@ def test_each_name_of_wait_any_is_offered_and_the_job_has_one_label(memory):
         assert [word in shown for word in ("Awaiting signal", "Waiting", "snoozed")] == [True, False, False]
     assert "action=retry" not in client.get("/jobs?state=awaiting-signal").text
     assert "only resets its age" in text(client.get("/jobs/change?action=retry&scope=all&state=scheduled"))
+
+
+def test_the_key_of_a_sleeping_job_is_not_doubted(memory):
+    @memory.task(name="sync", concurrency=Limit(1, key=lambda tenant: tenant, name="api"))
+    def sync(tenant: str) -> None:
+        current_job().sleep("rest", 3_600)
+
+    sync.enqueue("acme")
+    memory.run_one()
+    client = client_of(memory)
+    right, wrong = (text(post(client, "/limits/pause", {"name": "api", "key": key})) for key in ("acme", "bakery"))
+    assert "Paused key \"acme\" of limit 'api'. Running jobs continue, except that a pausable task's" in right
+    assert 'no unfinished job has the key "bakery"' in wrong
+    without_code = pauses.target_of(memory.store, None, memory._core.redactor(), "api", "acme")
+    assert "not all sleeping and queued jobs were checked" in without_code.warning
 
 
 @pytest.mark.parametrize("tenant", ["acme", "x" * 300])

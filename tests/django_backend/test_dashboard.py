@@ -55,6 +55,8 @@ print([add.get_result(id).return_value for id in (new, result.id)])
 client.logout()
 for page in ("http://bakery.example.com/%C3%B6ps/rota/jobs?state=failed", "http://other.example/"):
     print(client.post("/öps/rota/jobs/change", headers={"referer": page}).url.partition("/rota/")[2])
+client.force_login(User.objects.get(username="admin"))
+assert "Your last action was not carried out" in client.get("/öps/rota/jobs").text
 """
 
 

@@ -531,8 +531,9 @@ class Operations:
     def pause(self, queue: str, until: datetime | timedelta | float | str | None = None, by: str | None = None) -> None:
         """Pause a queue, or all with `"*"`, until a `datetime`, for a duration, or until `resume` is called.
 
-        Running jobs continue and new jobs can be enqueued, but due jobs wait: none is claimed after this returns. With a
-        custom store, claims can continue for about a second. `run_one`, `drain` and embedded workers honour it too.
+        Running jobs continue unless their task is `pausable`. New jobs can be enqueued, but due jobs wait: none is claimed
+        after this returns. With a custom store, claims can continue for about a second. `run_one`, `drain` and embedded
+        workers honour it too.
 
         A pause expires by the store's clock. `by` records who paused it. A second pause replaces the first. Raises
         `ConfigError` if `until` is in the past.
@@ -647,9 +648,9 @@ class Operations:
     ) -> None:
         """Pause a limit, or one key of it, until a `datetime`, for a duration, or until `resume_limit` is called.
 
-        Its jobs are held, and running ones continue. Workers may start prefetched jobs for about another second. `key` is a
-        value of the limit's key function, and needs no job yet. `by` records who paused it. A second pause replaces the first,
-        and no cooldown shortens it.
+        Its jobs are held, and running ones continue unless their task is `pausable`. Workers may start prefetched jobs for
+        about another second. `key` is a value of the limit's key function, and needs no job yet. `by` records who paused it. A
+        second pause replaces the first, and no cooldown shortens it.
 
         Raises `ConfigError` for an unknown limit, and without `key` if the limit has keys: to stop the jobs of all keys, use
         `pause_task`. Like `pause`, it takes effect at once, also in a transaction.

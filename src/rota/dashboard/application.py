@@ -23,7 +23,7 @@ from rota.app import Rota
 from rota.app.named_stores import checked_stores
 from rota.dashboard import security
 from rota.dashboard.access import Authorize, access_of
-from rota.dashboard.page import BasePage, Options, Page, Site, StoresPage, log
+from rota.dashboard.page import BasePage, Options, Page, Site, StoresPage, dropped_action, log, report_after_login
 from rota.dashboard.routes import FORMS_WITHOUT_STORE, ROUTES, STORES_ROUTES, is_bare_action
 from rota.dashboard.urls import relative_root, store_path
 from rota.dashboard.views import jobs, metrics, stores
@@ -134,7 +134,10 @@ class Dashboard:
             limit = f"{security.MAX_FORM_SIZE // 10**6} MB"
             response = page.error(413, "The form is too large", f"Nothing was changed. Go back, and send less than {limit}.")
         except HTTPException as error:
-            response = page.error(error.code or 500, error.name.capitalize(), error.description or "")
+            message = error.description or ""
+            if request.method == "POST" and page.access is None and error.code in (401, 403):
+                message = f"{dropped_action(request.headers)} {message}"
+            response = page.error(error.code or 500, error.name.capitalize(), message)
             response.headers.extend((name, value) for name, value in error.get_headers() if name != "Content-Type")
         except Exception:  # noqa: BLE001  # logged; the response still needs the security headers
             log.exception("the dashboard failed on %s %r", request.method, request.path)
@@ -208,7 +211,9 @@ def _back_to_form(request: Request, decision: Response, trusted: Collection[str]
         security.check_same_origin(request, trusted)
     except Forbidden:
         return decision
-    return redirect(request.referrer, 303)
+    response = redirect(request.referrer, 303)
+    report_after_login(response, request.headers)
+    return response
 
 
 def _static_file(request: Request) -> Response:

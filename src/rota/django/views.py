@@ -114,8 +114,14 @@ def _redirect_to_login(request: Any) -> Any:
     # After an action, the login returns to the action's page, because the form is not sent again.
     page = request.headers.get("Referer", "") if request.method == "POST" else ""
     if not url_has_allowed_host_and_scheme(page, request.get_host()):
-        page = request.get_full_path()
-    return redirect_to_login(urlsplit(page)._replace(scheme="", netloc="").geturl(), login_url)
+        page = ""
+    response = redirect_to_login(urlsplit(page or request.get_full_path())._replace(scheme="", netloc="").geturl(), login_url)
+    if page:
+        with suppress(DriverMissing):
+            from rota.dashboard.page import report_after_login
+
+            report_after_login(response, request.headers)
+    return response
 
 
 def _default_alias() -> str:

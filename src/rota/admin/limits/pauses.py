@@ -5,6 +5,7 @@ A `key` has the form that `key_sizes.stored_key` returns, and is `None` for a li
 
 from __future__ import annotations
 
+from contextlib import suppress
 from datetime import datetime, timedelta
 from shlex import quote
 from typing import NamedTuple
@@ -14,13 +15,15 @@ from rota.admin.limits import key_sizes
 from rota.admin.limits.key_sizes import partitions_of
 from rota.admin.limits.shown import hidden_keys
 from rota.admin.queues import pause_end
-from rota.errors import ConfigError
-from rota.model import NEVER, LimitRow
+from rota.errors import ArgumentsError, ConfigError
+from rota.model import NEVER, Filter, LimitRow, State
+from rota.model.states import UNFINISHED
 from rota.rules.limits.key_text import sized_key
 from rota.rules.limits.status import LimitPause, pause_of
 from rota.rules.options import check_name
 from rota.stores.base import Store
 from rota.stores.partitions import sample_partitions
+from rota.stores.previews import previews, whole_call
 from rota.tasks.limits.registry import LimitRegistry
 from rota.tasks.redaction.values import Redactor
 
@@ -29,6 +32,9 @@ DELAY_HINT = (
     "and start it with rota jobs retry"
 )
 """Follows the report of a resume."""
+_WITHOUT_PARTITION = tuple(state for state in UNFINISHED if state not in (State.RUNNING, State.HELD))
+_MAX_WAITING = 1_000
+"""The most jobs of one task whose keys are computed."""
 
 
 class Target(NamedTuple):
@@ -86,12 +92,36 @@ def target_of(store: Store, registry: LimitRegistry | None, redactor: Redactor, 
     if key in hidden:
         return Target(key, f"a key of limit {name!r}", is_secret=True)
     in_use = {sized_key(row.key) for row in (*stored, *partitions)}
-    warning = None
-    if meant := key_sizes.similar_key(key, in_use - hidden):
-        warning = f"no recent job has the key {key}: did you mean {meant}?"
-    elif not any(row.running or row.held or row.started_at for row in stored):
-        warning = f"no running or held job has the key {key}: check that the limit's key function returns it"
-    return Target(key, f"key {key} of limit {name!r}", warning)
+    subject = f"key {key} of limit {name!r}"
+    meant = key_sizes.similar_key(key, in_use - hidden)
+    if not meant and any(row.running or row.held or row.started_at for row in stored):
+        return Target(key, subject)
+    is_awaited = _has_waiting_job(store, registry, name, key)
+    if is_awaited:
+        return Target(key, subject)
+    if is_awaited is None:
+        finding = f"no running or held job has the key {key}, and not all sleeping and queued jobs were checked"
+        return Target(key, subject, f"{finding}: did you mean {meant}?" if meant else f"{finding}.")
+    remedy = f"did you mean {meant}?" if meant else "check that the limit's key function returns it"
+    return Target(key, subject, f"no unfinished job has the key {key}: {remedy}")
+
+
+def _has_waiting_job(store: Store, registry: LimitRegistry | None, name: str, key: str) -> bool | None:
+    """Return whether a sleeping or queued job has this key. `None` without the limit's code, or if there are too many."""
+    view = previews(store)
+    if registry is None or not (tasks := registry.tasks_of(name)):
+        return None if view.find(Filter(_WITHOUT_PARTITION), 1) else False
+    wanted = partitions_of(name, key)
+    is_complete = True
+    for task in tasks:
+        jobs = view.find(Filter(_WITHOUT_PARTITION, task=task), _MAX_WAITING)
+        is_complete = is_complete and len(jobs) < _MAX_WAITING
+        for job in jobs:
+            whole = whole_call(view, job)
+            with suppress(ArgumentsError):  # a job without a valid key is in no partition
+                if any((each.limit, each.key) in wanted for each in registry.partitions(task, whole.args, whole.context)):
+                    return True
+    return False if is_complete else None
 
 
 def _check_limit(store: Store, registry: LimitRegistry | None, name: str, key: str | None) -> str | None:

@@ -178,7 +178,8 @@ def clear(ctx: click.Context, name: str, key: str | None) -> None:
 def pause(ctx: click.Context, name: str, key: str | None, seconds: float | None, until: datetime | None) -> None:
     """Pause limit NAME, or one key of it, on all workers until it is resumed. The pause lasts across restarts and deploys.
 
-    Running jobs continue, and the others are held. The key needs no job yet. A second pause replaces the end time.
+    Running jobs continue unless their task is pausable, and the others are held. The key needs no job yet. A second pause
+    replaces the end time.
 
     \b
     Examples:

@@ -77,8 +77,9 @@ def queues(ctx: click.Context, as_json: bool) -> None:
 def pause(ctx: click.Context, name: str, seconds: float | None, until: datetime | None, by: str | None, as_json: bool) -> None:
     """Pause queue NAME on all workers until it is resumed. The pause lasts across restarts and deploys.
 
-    Running jobs continue, and new jobs can still be enqueued. Workers notice within about a second. Pausing a paused queue
-    replaces its end time. The name '*' pauses every queue, even those that get their first job later.
+    Running jobs continue unless their task is pausable, and new jobs can still be enqueued. Workers notice within about a
+    second. Pausing a paused queue replaces its end time. The name '*' pauses every queue, even those that get their first job
+    later.
 
     \b
     Examples:

@@ -79,7 +79,7 @@ def tasks(ctx: click.Context, as_json: bool) -> None:
 @app_or_url_options
 @click.pass_context
 def pause(ctx: click.Context, name: str, seconds: float | None, by: str | None) -> None:
-    """Pause task NAME in all queues. Running jobs continue, and new jobs can still be enqueued.
+    """Pause task NAME in all queues. Running jobs continue unless it is pausable, and new jobs can still be enqueued.
 
     \b
     Examples:

@@ -11,7 +11,9 @@ function localizeTimes(root) {
     if ("absolute" in time.dataset) time.textContent = local;
     else time.title = local;
   }
-  for (const label of all("[data-zone]", root)) label.textContent = zone.name(new Date());
+  for (const button of all("#zone", root)) button.textContent = zone.name(new Date());
+  // A field takes times of any season, so its label names the zone and not today's offset.
+  for (const label of zone.utc ? [] : all("[data-zone]", root)) label.textContent = Intl.DateTimeFormat().resolvedOptions().timeZone;
   // The server reads and writes these fields in UTC.
   for (const input of zone.utc ? [] : all("input[type=datetime-local][value]", root)) {
     const date = new Date(`${input.getAttribute("value")}Z`);
@@ -109,17 +111,19 @@ function stopSearching() {
 
 async function continueSearching() {
   const own = (search = new AbortController());
+  let reason = "a request failed";
   try {
     for (let link; (link = document.querySelector("[data-continue]")); ) {
       showSearching();
       const response = await fetch(link.href, { headers: { "Rota-Refresh": "1" }, signal: own.signal });
       const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
-      if (!response.ok || !fresh.getElementById("page")) throw new Error(response.statusText);
+      const page = fresh.getElementById("page");
+      if (!response.ok || !page) throw new Error((reason = refusal(response, page)));
       update(fresh);
     }
     byId("stale").textContent = "";
   } catch {
-    if (!own.signal.aborted) byId("stale").textContent = "The search stopped, because a request failed.";
+    if (!own.signal.aborted) byId("stale").textContent = `The search stopped: ${reason}.`;
   }
   if (search === own) stopSearching();
 }
@@ -185,13 +189,19 @@ function activity(fresh) {
   return "";
 }
 
+// Returns why a request got no page. Where access is denied, the heading is only the status, and the text has the remedy.
+function refusal(response, page) {
+  if (!page) return response.status >= 500 ? "the dashboard is unreachable" : "reload the page to sign in again";
+  return page.querySelector([401, 403].includes(response.status) ? "p" : "h1").textContent.replace(/\.$/, "");
+}
+
 // Applies the current page if it can. Returns false if that page takes no further updates.
 async function fetchUpdate() {
   const response = await fetch(location.href, { headers: { "Rota-Refresh": "1" }, signal: AbortSignal.timeout(60000) });
   const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
   const page = fresh.getElementById("page");
   if (!response.ok || !page) {
-    problem = page?.querySelector("h1").textContent ?? (response.status >= 500 ? "the dashboard is unreachable" : "reload the page to sign in again");
+    problem = refusal(response, page);
     return true;
   }
   problem = "";

@@ -18,7 +18,7 @@ from rota.codec.values import brief
 from rota.dashboard import forms, states
 from rota.dashboard.actions import pause_subject, refusal
 from rota.dashboard.formats import duration
-from rota.dashboard.page import Page, Subject
+from rota.dashboard.page import RUNNING_AT_PAUSE, Page, Subject
 from rota.dashboard.urls import local_url
 from rota.errors import ConfigError, NotSupported
 from rota.model import LimitRow
@@ -225,7 +225,7 @@ def pause(page: Page) -> Response:
     page.audit("pause", f"paused {target.subject}{length}")
     if warning := warning or target.warning:
         return page.redirect(_origin(page), f"Paused {target.subject}{length}, but {warning}", succeeded=False)
-    return page.redirect(_origin(page), f"Paused {target.subject}{length}. Running jobs continue.")
+    return page.redirect(_origin(page), f"Paused {target.subject}{length}. {RUNNING_AT_PAUSE}")
 
 
 def resume(page: Page) -> Response:

@@ -16,7 +16,7 @@ from rota.dashboard import forms
 from rota.dashboard.actions import pause_subject
 from rota.dashboard.charts import PERIODS, period_of
 from rota.dashboard.formats import duration
-from rota.dashboard.page import Page, Subject
+from rota.dashboard.page import RUNNING_AT_PAUSE, Page, Subject
 from rota.dashboard.urls import local_url
 from rota.model import State
 
@@ -92,7 +92,7 @@ def pause(page: Page) -> Response:
     length = "" if seconds is None else f" for {duration(seconds * SECOND)}"
     page.audit("pause", f"paused task {task!r}{length}")
     warning = task_pause_warning(page.app, task)
-    message = f"Paused task {task!r}{length}" + (f", but {warning}." if warning else ". Running jobs continue.")
+    message = f"Paused task {task!r}{length}" + (f", but {warning}." if warning else f". {RUNNING_AT_PAUSE}")
     return page.redirect(local_url("", task=task), message, succeeded=not warning)
 
 
