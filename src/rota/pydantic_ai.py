@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 from collections import Counter
 from collections.abc import AsyncIterable, Mapping
 from contextvars import ContextVar
@@ -20,6 +21,7 @@ from rota.tasks.current_job import attempt_of, current_job, running_job
 try:
     from pydantic_ai import PartDeltaEvent, PartStartEvent, RunContext, TextPart, TextPartDelta, UserPromptPart, durable_exec
     from pydantic_ai.models import Model
+    from pydantic_ai.toolsets.function import FunctionToolsetTool
 except ImportError as error:
     raise DriverMissing("the Pydantic AI integration needs pydantic-ai-slim: pip install 'rota[pydantic-ai]'") from error
 
@@ -138,7 +140,8 @@ class _Step:
             name = f"{name[: NAME_LIMIT - 20]}… {_digest(name)}"
         token = _is_model_step.set(operation.config_role == "model")
         try:
-            return operation.result_codec.load(await (job.using(**self.options) if self.options else job).astep(name, call))
+            step = (job.using(**self.options) if self.options else job).astep(name, call)
+            return operation.result_codec.load(await (asyncio.shield(step) if _calls_sync_tool(params) else step))
         finally:
             _is_model_step.reset(token)
             names.counts[kind] += 1  # only now, so that concurrent calls are refused instead of numbered by their timing
@@ -176,6 +179,11 @@ def _names() -> _Names:
 
 
 async def _start(prompts: str, deps: object) -> None: ...
+
+
+def _calls_sync_tool(params: object) -> bool:
+    """A cancellation cannot stop such a tool's thread, so its step must go on to save the result."""
+    return isinstance(tool := getattr(params, "tool", None), FunctionToolsetTool) and not tool.is_async
 
 
 def _prompts(ctx: RunContext[Any]) -> str:
