@@ -30,11 +30,15 @@ _JOINS = {
     ("pydantic_graph.graph_builder", "_GraphIterator.iter_graph"): "self.task_group._tasks",
     ("pydantic_graph.beta.graph", "_GraphIterator.iter_graph"): "self.task_group._tasks",
     ("pydantic_ai.agent", "_WrapRunHandoff.do_run"): "self.run_done",  # set by the branch that runs the agent
+    ("pydantic_ai._agent_graph", "ModelRequestNode._stream.<locals>._streaming_handler"): "attempt_verdict.stream_done",
 }
 """The coroutines that wait for futures, each with the variable that holds those."""
 _RELAYS = {
     ("pydantic_ai._tool_execution", "_iter_completed_or_buffered"): "signal_wait",
     ("pydantic_ai._tool_execution", "_iter_buffered_once_waiting"): "signal_wait",
+    ("pydantic_ai.agent", "_run_lifecycle_hooks"): "ready_waiter",
+    ("pydantic_ai._agent_graph", "ModelRequestNode._stream"): "ready_waiter",
+    ("pydantic_ai._agent_graph", "_serve_stream_offers"): "offer_getter",
 }
 """The coroutines that hold a task which only other branches can wake."""
 _THREAD_JOINS = {

@@ -1,6 +1,7 @@
 """`RotaDurability` saves an agent's model calls and tool calls as steps whose names do not depend on timing."""
 
 import asyncio
+import threading
 from collections import Counter
 
 import pytest
@@ -228,6 +229,56 @@ def test_steps_have_their_own_retries_and_a_model_retry_is_replayed(memory):
 
     assert finish(memory, support.enqueue()) == "hi found again"
     assert tries == {"flaky": 2, "wrong": 1}
+
+
+@slow
+def test_a_sync_tool_is_saved_when_a_parallel_tool_fails(memory):
+    agent, effects = make_agent([("mail", "a"), ("look", "b")]), []
+    has_begun, has_failed = threading.Event(), threading.Event()
+
+    @agent.tool_plain
+    def mail(x: str) -> str:
+        has_begun.set()
+        has_failed.wait()
+        effects.append(x)
+        return "sent"
+
+    @agent.tool_plain
+    async def look(x: str) -> str:
+        await asyncio.to_thread(has_begun.wait)
+        return fail_once("found")
+
+    @memory.task(keep_result=True, retry="0s")
+    async def support() -> str:
+        try:
+            return (await agent.run("hi")).output
+        finally:
+            has_failed.set()
+
+    assert finish(memory, support.enqueue()) == "hi sent found"
+    assert effects == ["a"]
+
+
+@slow
+@pytest.mark.parametrize("waits_in", ["before_run", "before_model_request", "retry"])
+def test_an_agent_that_waits_has_no_busy_branch(memory, waits_in):
+    from pydantic_ai.capabilities import Hooks
+
+    async def wait(ctx, request=None):
+        await current_job().areceive("go")
+        return request
+
+    hooks = Hooks() if waits_in == "retry" else Hooks(**{waits_in: wait})
+    agent = make_agent(fail=1, capabilities=[hooks], model_steps={"max_attempts": 2, "retry": "1h"})
+
+    @memory.task
+    async def support() -> None:
+        await agent.run("hi")
+
+    job = support.enqueue()
+    memory.drain()
+    assert job.refresh().status == "scheduled"
+    assert [step.kind for step in job.steps() if step.kind != "step"] == ["attempt" if waits_in == "retry" else "signal"]
 
 
 @slow
