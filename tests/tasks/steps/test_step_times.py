@@ -1,5 +1,6 @@
 """When each saved step ended, and how long it took."""
 
+import asyncio
 import sqlite3
 import time
 from contextlib import closing, suppress
@@ -94,6 +95,46 @@ def test_a_wait_has_times_once_it_is_over(app, clock):
         ("early", "signal", at(120), 0),
         ("never", "signal", at(130), 10),
     ]
+
+
+def test_a_sleep_that_was_cut_short_has_no_times(app, clock):
+    async def until_asleep():
+        while not await asyncio.to_thread(job.steps):
+            pass
+
+    @app.task(name="race")
+    async def race():
+        nap = asyncio.create_task(current_job().asleep("nap", 60))
+        await current_job().astep("winner", until_asleep)
+        nap.cancel()
+        await asyncio.wait([nap])
+        clock.move(70)
+        seen.append(times(job)[0])
+
+    @app.task(name="stopped")
+    def stopped():
+        current_job().sleep("nap", 60)
+
+    seen, other = [], stopped.enqueue()
+    app.drain()
+    other.cancel()
+    job = race.enqueue()
+    app.drain()
+    assert [*seen, times(job)[0], *times(other)] == [("nap", "sleep", None, None)] * 3
+
+
+def test_a_sync_step_that_times_out_has_times(app):
+    def hang():
+        while not job.steps():
+            time.sleep(0.001)
+
+    @app.task(name="flow", max_attempts=1)
+    def flow():
+        current_job().using(timeout=0.01).step("hung", hang)
+
+    job = flow.enqueue()
+    app.drain()
+    assert job.steps()[0].took >= 0.01
 
 
 def test_steps_that_commit_with_a_transaction_have_times(tmp_path, clock):

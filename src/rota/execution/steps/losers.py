@@ -12,7 +12,7 @@ from rota._introspection import blocking
 from rota.execution.steps.journal import Journal
 from rota.execution.steps.run import Run, StepCall
 from rota.model.control import Suspend
-from rota.rules.steps.names import cancel_mark
+from rota.rules.steps.names import SIGNAL, cancel_mark, tag_of
 from rota.tasks.steps.methods import StepMethods
 
 _POLL = 0.001
@@ -78,15 +78,16 @@ class Losers:
                 self._overtaken.update(each for each in self._watched - self._overtaken if blocking.is_awaited(each.flow))
 
     def mark_cancelled(self) -> None:
-        """If the run is suspended, queue a mark for each wait that the task has cancelled or called again.
+        """Queue a mark for each wait that the task has cancelled or called again.
 
-        Replays do not read these marks. They let a store leave cancelled waits out of a listing.
+        Replays do not read these marks. They let a store leave a suspended job's cancelled waits out of a listing. A sleep is
+        marked at any end of the run, because nothing else shows that it did not last until its time.
         """
         with self._run.lock:
             saved = self._journal.saved
-            if not isinstance(self._run.halt, Suspend):
-                return
             for wait, is_cancelled in self._is_cancelled.items():
+                if tag_of(wait) == SIGNAL and not isinstance(self._run.halt, Suspend):
+                    continue
                 mark_count = 0
                 while cancel_mark(wait, mark_count) in saved:
                     mark_count += 1
