@@ -13,7 +13,7 @@ from weakref import WeakKeyDictionary
 
 from rota.codec.steps.arguments import StepArguments
 from rota.errors import ConfigError, DriverMissing
-from rota.execution.steps.run import running_step
+from rota.execution.steps.run import nesting_remedy, running_step
 from rota.model.control import Abandon, Halt, Suspend
 from rota.rules.options import NAME_LIMIT, check_name
 from rota.tasks.current_job import attempt_of, current_job, running_job
@@ -130,8 +130,12 @@ class _Step:
             return None
 
         async def call() -> Any:
-            with durable_exec.durable_unit_scope():
-                return operation.result_codec.dump(await operation.handler(params))
+            remedy = nesting_remedy.set("declare the tool with durable=False" if operation.config_role == "tool" else "")
+            try:
+                with durable_exec.durable_unit_scope():
+                    return operation.result_codec.dump(await operation.handler(params))
+            finally:
+                nesting_remedy.reset(remedy)
 
         position = names.position(self.agent, getattr(params, "ctx", None) or params.run_context)
         kind = f"{position} {_label(operation.operation_id)}"

@@ -302,6 +302,21 @@ def test_a_handler_of_deferred_calls_may_wait_for_the_approval(memory):
 
 
 @slow
+@pytest.mark.parametrize("options", [None, {"max_attempts": 2}])
+def test_a_durable_tool_that_waits_is_refused_with_its_remedy(memory, options):
+    agent = make_agent([("pay", "a")], tool_steps=options)
+    agent.tool_plain(name="pay")(lambda x: current_job().receive("approve"))
+
+    @memory.task
+    async def support() -> None:
+        await agent.run("hi")
+
+    job = support.enqueue()
+    memory.drain()
+    assert "declare the tool with durable=False" in job.refresh().reason
+
+
+@slow
 def test_a_replay_with_other_deps_fails(memory):
     agent = make_agent()
 
