@@ -6,7 +6,7 @@ import re
 import pytest
 from click.testing import CliRunner
 
-from dashboard.shop import client_of, follow, submit, text
+from dashboard.shop import client_of, keep_counting, submit, text
 from rota import Abandon, ConfigError, State, Transition
 from rota.admin import Search, change_matching, count_jobs, where
 from rota.cli.group import rota
@@ -138,7 +138,7 @@ def previews_of(app, action, state):
     page = client.get(f"/jobs/change?action={action}&scope=all&queue=default&state={state}")
     while "Keep checking" in page.text:
         assert "Not all jobs have been checked" in text(page)
-        page = follow(client, page, "Keep checking")
+        page = keep_counting(client, page)
     status = ["--status", state] if state else []
     return run(app, "jobs", action, "--queue", "default", *status, "--dry-run"), text(page)
 
@@ -156,6 +156,70 @@ def test_a_confirmation_warns_of_the_followers_of_any_job_unless_it_takes_them_t
     app.named("mail").using(after=parents[:2]).enqueue()
     assert all("1 other job depends on these" in each for each in previews_of(app, "cancel", "queued"))
     assert not any("depend" in each for each in previews_of(app, "cancel", ""))
+
+
+def reports_of(app, interface, action):
+    """Change all queued jobs. Return the confirmation, the result and the audit record."""
+    command, confirmation = previews_of(app, action, "queued")
+    if interface == "command":
+        return command, run(app, "jobs", action, "--status", "queued", "--yes"), app.audit_log()[0].description
+    client = client_of(app)
+    page = submit(client, client.get(f"/jobs/change?action={action}&scope=all&state=queued"))
+    while "in progress" in page.text:
+        page = submit(client, page)
+    return confirmation, text(page), app.audit_log()[0].description
+
+
+@pytest.fixture
+def in_steps(one_at_a_time, monkeypatch):
+    monkeypatch.setattr("rota.admin.bulk.BATCH_SIZE", 1)
+    monkeypatch.setattr("rota.dashboard.views.bulk.STEP_SECONDS", 0)
+
+
+@pytest.mark.all_stores
+@pytest.mark.parametrize(("interface", "action"), [("command", "delete"), ("dashboard", "cancel")])
+def test_each_unfinished_follower_counts_once_in_every_report(app, in_steps, monkeypatch, interface, action):
+    monkeypatch.setattr("rota.admin.dependencies.follower_count.MAX_FOLLOWERS", 4)
+    monkeypatch.setattr("rota.stores.redis.dependencies.store.MAX_PER_SCRIPT", 2)
+    parents = [app.send("charge") for _ in range(3)]
+    for finished in app.named("mail").using(after=parents[0]).enqueue_many([()] * 5):
+        finished.cancel()
+    for after in (*parents, parents):
+        app.named("mail").using(after=after).enqueue()
+    confirmation, result, audited = reports_of(app, interface, action)
+    assert all(re.search(r"(?<!least) 4 other jobs depend on these", f" {each}") for each in (confirmation, result))
+    assert audited.endswith("which had 4 followers")
+
+
+def test_a_bound_that_hides_the_followers_leaves_a_warning(app, monkeypatch):
+    monkeypatch.setattr("rota.admin.dependencies.follower_count.MAX_LINKS", 1)
+    parent = app.send("charge")
+    app.named("charge").using(after=parent).enqueue()
+    app.named("mail").using(after=parent).enqueue()
+    assert "other jobs may depend on these" in run(app, "jobs", "cancel", "--task", "charge", "--dry-run")
+    assert "other jobs may depend on these" in run(app, "jobs", "cancel", "--task", "charge", "--yes")
+    assert app.audit_log()[0].description.endswith("which may have had followers")
+
+
+def test_a_retry_offers_the_followers_behind_those_that_were_cancelled_by_hand(app, one_at_a_time, monkeypatch):
+    monkeypatch.setattr("rota.admin.dependencies.followers.BATCH_SIZE", 1)
+    monkeypatch.setattr("rota.admin.effects.MAX_FOLLOWERS", 2)
+    parent = app.send("charge")
+    for unwanted in app.named("mail").using(after=parent).enqueue_many([()] * 4)[:3]:
+        unwanted.cancel()
+    app.drain()
+    assert "Also retry their cancelled followers" in previews_of(app, "retry", "failed")[1]
+
+
+def test_cancel_on_the_page_of_a_job_asks_only_if_it_has_followers(app):
+    alone, parent = app.send("charge"), app.send("charge")
+    client = client_of(app)
+    pages = [client.get(f"/jobs/{job.id}") for job in (alone, parent)]
+    app.named("mail").using(after=parent).enqueue()
+    _, question = (submit(client, page, action="cancel") for page in pages)
+    assert ("1 other job depends on these" in text(question), states(alone, parent)) == (True, ["cancelled", "queued"])
+    assert "Cancelled 1 job. 1 other job depends on these" in text(submit(client, question))
+    assert app.audit_log()[0].description == "cancelled 1 job, which had 1 follower"
 
 
 def test_a_confirmation_warns_of_an_older_job_that_may_have_done_its_work(app, one_at_a_time):

@@ -117,6 +117,13 @@ def post(client: Client, path: str, data: Any) -> TestResponse:
     return client.get(urljoin(response.request.url, response.location)) if response.status_code == 303 else response
 
 
+def keep_counting(client: Client, response: TestResponse) -> TestResponse:
+    """Press the button that continues a confirmation's count."""
+    found = [each for _, each in elements(response)]
+    [form], [button] = ([each for each in found if each.get(name) == "count"] for name in ("id", "form"))
+    return post(client, urljoin(response.request.url, form["action"]), {button["name"]: button["value"]})
+
+
 def submit(client: Client, response: TestResponse, /, **entered: str) -> TestResponse:
     """Submit the form of a confirmation, progress or job page."""
     hidden = [(each["name"], each["value"]) for _, each in elements(response) if each.get("type") == "hidden"]

@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 import pytest
 from werkzeug.test import Client
 
-from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, listed, post, submit, text
+from dashboard.shop import SAME_ORIGIN, Shop, client_of, follow, keep_counting, listed, post, submit, text
 from rota import Limit, Rota
 from rota.admin import search
 from rota.dashboard.states import size as size_state
@@ -96,7 +96,7 @@ def test_an_incomplete_count_is_marked_and_can_be_continued(memory: Rota, monkey
     client = client_of(memory)
     page = client.get("/jobs/change?action=delete&scope=all&q=ada")
     assert "Delete at least 10 jobs?" in text(page)
-    assert "Delete 15 jobs?" in text(follow(client, page, "Keep counting"))
+    assert "Delete 15 jobs?" in text(keep_counting(client, page))
 
 
 def test_an_override_that_workers_ignore_is_not_shown_as_in_force(shop: Shop, client: Client) -> None:

@@ -178,9 +178,9 @@ def test_a_retry_offers_the_followers_without_reading_them_all(
     read: list[int] = []
 
     def counted(*args: Any) -> Any:
-        edges, causes = cancelled_followers(*args)
-        read.append(len(causes))
-        return edges, causes
+        cascade = cancelled_followers(*args)
+        read.append(len(cascade.causes))
+        return cascade
 
     monkeypatch.setattr(f"rota.dashboard.views.{view}.cancelled_followers", counted)
     job = memory.task(name="order", max_attempts=1)(lambda count: count / current_job().step("a", int)).enqueue(1)

@@ -67,7 +67,8 @@ def test_every_changing_route_refuses_a_stale_form(memory):
         replies[path] = (reply.status_code, "your page was out of date" in text(reply))
         assert replies[path] == (409, True), (path, fields)
     assert memory.audit_log() == before
-    assert set(ACTIONS) - set(replies) == {"/jobs/new", "/jobs/stack"} == {path for path in ACTIONS if not ACTIONS[path].read}
+    stateless = {"/jobs/count", "/jobs/new", "/jobs/stack"}
+    assert set(ACTIONS) - set(replies) == stateless == {path for path in ACTIONS if not ACTIONS[path].read}
 
 
 def test_every_form_in_a_template_carries_its_state():
@@ -78,7 +79,8 @@ def test_every_form_in_a_template_carries_its_state():
         for form in re.findall(r'<form[^>]*method="post".*?</form>', path.read_text("utf-8"), re.DOTALL)
         if not re.search(r"\b(seen|seen_steps|target)\(", form)
     }
-    assert lacking == {"error.html", "progress.html"}  # they pass on the fields of a form that was sent
+    # The form in parts.html only continues a count. The others pass on the fields of a form that was sent.
+    assert lacking == {"error.html", "parts.html", "progress.html"}
 
 
 @pytest.mark.all_stores

@@ -36,6 +36,7 @@ ROUTES = Map(
         Rule("/jobs", endpoint=jobs.index, methods=["GET"]),
         Rule("/jobs/change", endpoint=bulk.confirm, methods=["GET"]),
         Rule("/jobs/change", endpoint=Action(bulk.change, bulk.current_jobs, bulk.refuse), methods=["POST"]),
+        Rule("/jobs/count", endpoint=Action(bulk.continue_count, None), methods=["POST"]),
         Rule("/jobs/post", endpoint=messages.form, methods=["GET"]),
         Rule("/jobs/post", endpoint=Action(messages.post, job.current_workflow, messages.form), methods=["POST"]),
         Rule("/jobs/signal", endpoint=signal_form.form, methods=["GET"]),

@@ -115,7 +115,8 @@ async function continueSearching() {
   try {
     for (let link; (link = document.querySelector("[data-continue]")); ) {
       showSearching();
-      const response = await fetch(link.href, { headers: { "Rota-Refresh": "1" }, signal: own.signal });
+      const post = link.form && { method: "POST", body: new URLSearchParams({ [link.name]: link.value }) };
+      const response = await fetch(link.form?.action ?? link.href, { ...post, headers: { "Rota-Refresh": "1" }, signal: own.signal });
       const fresh = new DOMParser().parseFromString(await response.text(), "text/html");
       const page = fresh.getElementById("page");
       if (!response.ok || !page) throw new Error((reason = refusal(response, page)));

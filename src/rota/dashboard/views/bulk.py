@@ -8,12 +8,13 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from functools import partial
 from itertools import groupby
-from typing import Any
+from typing import Any, TypeVar
 
 from msgspec import MsgspecError, json
 from msgspec.structs import replace
 from werkzeug.datastructures import MultiDict
 from werkzeug.exceptions import Forbidden
+from werkzeug.utils import redirect
 from werkzeug.wrappers import Response
 
 from rota._utils.clock import Micros, monotonic
@@ -23,6 +24,7 @@ from rota.admin import jobs as admin_jobs
 from rota.admin.audit import PAST_TENSE, describe_filters
 from rota.admin.bulk import BulkChange, Change
 from rota.admin.celery_jobs import retry_refusals
+from rota.admin.dependencies.follower_count import FollowerCount
 from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import Effects, effects_of
 from rota.admin.failures import NO_JOBS, FailingJobs, FailureGroup, groups_among
@@ -41,6 +43,8 @@ from rota.model import TRANSITIONS, UNFINISHED, Edit, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
 
+T = TypeVar("T")
+
 STEP_SECONDS = 0.5
 """How long one request keeps changing jobs before it reports its progress."""
 
@@ -54,7 +58,7 @@ _SHOWN = 5
 _EARLIER_SECONDS = 1.0
 """How long the failures before a retry's period are counted."""
 _COUNTS = {"seen": "matched", "followers": "revived"} | {
-    name: name for name in ("changed", "spared", "rerunning", "refused", "duplicates", "dependents")
+    name: name for name in ("changed", "spared", "rerunning", "refused", "duplicates")
 }
 """The counts of a `BulkChange` that the form carries from step to step, with their fields."""
 _EDIT_FIELDS = ("new_queue", "new_priority", "new_run_at")
@@ -65,6 +69,13 @@ def confirm(page: Page) -> Response:
     if not page.can_change:
         raise Forbidden("Viewers have read-only access. Ask for the operator role.")
     return _confirmation(page, page.request.args)
+
+
+def continue_count(page: Page) -> Response:
+    """Continue a confirmation's count. Its effects come in a form, because their followers are too many for an address."""
+    values = MultiDict(page.request.args)
+    values["effects"] = page.request.form.get("effects", "")
+    return _confirmation(page, values)
 
 
 def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None = None) -> Response:
@@ -101,6 +112,9 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         total, oldest, is_counted = known, oldest_enqueued(page.store, search), True
         if action is Transition.EDIT:  # it has no side effects, so nothing is left to examine
             count = replace(count, before=None)
+    carried_effects = json.encode(effects).decode()
+    if count.before is not None and effects.followers.ids:
+        effects += Effects(FollowerCount(partial=True))
     jobs = _without_refused(page, list(count.sample), effects)
     if sampled:
         errors, examined_all = _errors(page, search, jobs)
@@ -118,7 +132,7 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
         oldest=oldest,
         found=",".join(job.id for job in jobs[:PAGE_SIZE]),
         began=count.began,
-        carried_effects=json.encode(effects).decode(),
+        carried_effects=carried_effects,
         search=search,
         earlier=_count_earlier(page, search, count) if action is Transition.RETRY else (0, True),
         effects=effects,
@@ -178,10 +192,7 @@ def _count(page: Page, action: Transition, search: Search, values: Mapping[str, 
     ids = forms.found_ids(values, PAGE_SIZE)
     sample = sorted(store.get(ids), key=lambda job: job.id, reverse=True) if ids else []
     oldest = forms.integer(values, "oldest")
-    try:
-        effects = json.decode(values.get("effects") or "{}", type=Effects)
-    except MsgspecError as error:
-        raise ConfigError("the count cannot be continued: start it again from the job list") from error
+    earlier = _carried(values, "effects", Effects)
     deadline = monotonic() + _COUNT_SECONDS
 
     def matches() -> Iterator[JobRow]:
@@ -197,8 +208,16 @@ def _count(page: Page, action: Transition, search: Search, values: Mapping[str, 
                 return
 
     selected = partial(matches_among, store, search, now=now, redactor=redactor)
-    effects += effects_of(page.store, action, matches(), page.now, selected)
+    effects = effects_of(page.store, action, matches(), page.now, selected, earlier)
     return MatchCount(jobs, scanned, before, began, sample, oldest), effects
+
+
+def _carried(values: Mapping[str, str], name: str, kind: type[T]) -> T:
+    """Return what the earlier requests have counted."""
+    try:
+        return json.decode(values.get(name) or "{}", type=kind)
+    except MsgspecError as error:
+        raise ConfigError("the count cannot be continued: start it again from the job list") from error
 
 
 def current_jobs(page: Page) -> list[Subject]:
@@ -224,12 +243,19 @@ def change(page: Page) -> Response:
     if values.get("action") == "retry-followers":
         return _retry_with_followers(page)
     action = _action(values)
+    if action is Transition.CANCEL and "unconfirmed" in values and _takes_other_jobs(page):
+        return redirect(page.url("jobs/change", action=action, id=forms.ids(values), **{"from": values.get("from")}), 303)
     try:
         edit = forms.edit(values) if action is Transition.EDIT else None
     except ConfigError as error:
         return _confirmation(page, values, str(error))
     wanted = Change(action, edit, followers=action is Transition.RETRY and "followers" in values)
     return (_change_matching if values.get("scope") == "all" else _change_selected)(page, wanted)
+
+
+def _takes_other_jobs(page: Page) -> bool:
+    effects = effects_of(page.store, Transition.CANCEL, page.selected_jobs, page.now)
+    return bool(effects.followers or effects.gathered)
 
 
 def _change_selected(page: Page, wanted: Change) -> Response:
@@ -305,6 +331,7 @@ def _change_matching(page: Page, wanted: Change) -> Response:
         )
         for name, field in _COUNTS.items():
             setattr(bulk, name, forms.integer(values, field) or 0)
+        bulk.dependents = _carried(values, "dependents", FollowerCount)
         bulk.refusals.update(values.get("refusals", "").splitlines())
         stranded = forms.integer(values, "stranded") or 0
         try:
@@ -329,6 +356,7 @@ def _change_matching(page: Page, wanted: Change) -> Response:
 def _position(bulk: BulkChange, before: str | None, stranded: int) -> dict[str, Any]:
     """Return the fields from which the next request continues a change."""
     position = {"before": before, "recorded": bulk.recorder and bulk.recorder.at, "stranded": stranded}
+    position["dependents"] = json.encode(bulk.dependents).decode()
     return position | {field: getattr(bulk, name) for name, field in _COUNTS.items()} | {"refusals": "\n".join(bulk.refusals)}
 
 
@@ -339,6 +367,8 @@ def _stopped(page: Page, action: Transition) -> Response:
     total = forms.integer(values, "total")
     jobs = plural(changed) if total is None else f"{changed:,} of {plural(total)}"
     message = f"Stopped. {PAST_TENSE[action].capitalize()} {jobs}{_and_followers(revived)}.{_advice(Stranded(stranded))}"
+    if dependents := _carried(values, "dependents", FollowerCount):
+        message += f" {dependents.warning[0].upper()}{dependents.warning[1:]}."
     return page.redirect(_back(values), message, succeeded=False)
 
 

@@ -33,7 +33,7 @@ def form(page: Page, problem: str | None = None) -> Response:
         job=job,
         state=states.workflow(job, earlier + len(steps), page.secrets(job)),
         plan=plan,
-        has_followers=bool(cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS)[1]),
+        has_followers=cancelled_followers(page.store, [job.id], _MAX_FOLLOWERS).may_have_followers,
     )
 
 

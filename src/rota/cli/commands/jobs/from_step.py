@@ -72,7 +72,7 @@ def _plan(app: Rota, job: JobRow, change: Change) -> RetryPlan:
 
 
 def _followers(app: Rota, job: JobRow, change: Change) -> int:
-    return len(cancelled_followers(app.store, [job.id])[1]) if change.followers else 0
+    return len(cancelled_followers(app.store, [job.id]).causes) if change.followers else 0
 
 
 def _with(followers: int) -> str:

@@ -17,6 +17,7 @@ from rota.stores.redis.feature import RedisFeature
 from rota.stores.redis.records import canonical_id, compact_id
 
 _unsettled = msgpack.Decoder(tuple[bool, list[tuple[str, str, str, Micros, int]]]).decode
+_followers = msgpack.Decoder(tuple[int, str | None, list[tuple[str, str]]]).decode
 _sample = msgpack.Decoder(SequenceSample).decode
 _position: Callable[[bytes], SequencePosition | None] = msgpack.Decoder(SequencePosition | None).decode
 
@@ -82,6 +83,17 @@ class RedisDependencies(RedisFeature):
 
     def followed(self, ids: Sequence[str]) -> list[str]:
         return self._select("followed", ids)
+
+    def unfinished_followers(self, ids: Sequence[str], limit: int) -> list[tuple[str, str]]:
+        client = self._ready()
+        rest = [compact_id(id) for id in ids]
+        found: list[tuple[str, str]] = []
+        after = None
+        while rest and len(found) < limit:
+            done, after, links = _followers(client.run("unfinished_followers", rest[:MAX_PER_SCRIPT], after, MAX_PER_SCRIPT))
+            del rest[:done]
+            found += links
+        return [(canonical_id(parent), canonical_id(follower)) for parent, follower in found[:limit]]
 
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         client = self._ready()

@@ -57,6 +57,9 @@ class SqlDependencies(SqlFeature):
     def followed(self, ids: Sequence[str]) -> list[str]:
         return [id for (id,) in self._database.read("followed", {"ids": list(ids)})]
 
+    def unfinished_followers(self, ids: Sequence[str], limit: int) -> list[tuple[str, str]]:
+        return [(parent, id) for parent, id in self._database.read("unfinished_followers", {"ids": list(ids), "limit": limit})]
+
     def unsettled_counts(self, now: Micros | None = None) -> list[Count]:
         found = self._database.read("unsettled_counts", {"now": now})
         return [Count(queue, task, State.SCHEDULED, jobs, since) for queue, task, jobs, since in found]
