@@ -6,7 +6,6 @@ from collections.abc import Callable, Container, Iterable, Sequence, Set
 
 from msgspec import Struct
 
-from rota._utils.formats import plural
 from rota._utils.ids import is_id
 from rota.admin.jobs import in_batches
 from rota.stores.base import Store
@@ -48,7 +47,8 @@ class FollowerCount(Struct, frozen=True, omit_defaults=True):
         >>> FollowerCount(frozenset("ab"), partial=True).amount("follower")
         'at least 2 followers'
         """
-        return f"{'at least ' * (self.partial or self.is_full)}{plural(min(len(self.ids), MAX_FOLLOWERS), noun)}"
+        figure = min(len(self.ids), MAX_FOLLOWERS)
+        return f"{'at least ' * (self.partial or self.is_full)}{figure:,} {noun}{'' if figure == 1 else 's'}"
 
     @property
     def warning(self) -> str:

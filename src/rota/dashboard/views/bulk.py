@@ -27,7 +27,7 @@ from rota.admin.celery_jobs import retry_refusals
 from rota.admin.dependencies.follower_count import FollowerCount
 from rota.admin.dependencies.followers import Stranded
 from rota.admin.effects import Effects, effects_of
-from rota.admin.failures import NO_JOBS, FailingJobs, FailureGroup, groups_among
+from rota.admin.failures import NO_JOBS, FailingJobs, FailureGroup, groups_among, read_failures, read_retrying
 from rota.admin.messages.signal_waits import read_waits
 from rota.admin.search import count_by_counters, count_by_state, matches_among, oldest_enqueued
 from rota.admin.secrets import shown_unique_key
@@ -108,7 +108,9 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     total, oldest = count.jobs, count.oldest
     is_counted = count.before is None
     sampled = not is_counted or len(count.sample) < total
-    if not is_counted and (known := count_by_counters(page.store, search, page.now)) is not None:
+    if not is_counted and (known := forms.integer(values, "counters")) is not None:  # an earlier request has read them
+        total, is_counted = known, True
+    elif not is_counted and (known := count_by_counters(page.store, search, page.now)) is not None:
         total, oldest, is_counted = known, oldest_enqueued(page.store, search), True
         if action is Transition.EDIT:  # it has no side effects, so nothing is left to examine
             count = replace(count, before=None)
@@ -169,8 +171,10 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     rest = replace(rest, failed_since=None)
     if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
         return groups_among(page.store, sample, page.site.redactor), False
-    jobs = FailingJobs(page.failing.failed if failed else NO_JOBS, page.failing.retrying if waiting else NO_JOBS)
-    found = jobs.groups(page.store, search, page.site.redactor, since=search.failed_since, counts=page.all_counts)
+    # `page.failing` would count all unfinished jobs, in every request of the count.
+    retrying = read_retrying(page.store, may_sample=True) if waiting else NO_JOBS
+    jobs = read_failures(page.store, retrying) if failed else FailingJobs(NO_JOBS, retrying)
+    found = jobs.groups(page.store, search, page.site.redactor, since=search.failed_since)
     return found.groups, found.complete
 
 
