@@ -185,7 +185,7 @@ def test_each_unfinished_follower_counts_once_in_every_report(app, in_steps, mon
     for finished in app.named("mail").using(after=parents[0]).enqueue_many([()] * 5):
         finished.cancel()
     for after in (*parents, parents):
-        app.named("mail").using(after=after).enqueue()
+        app.named("mail").using(after=after, when="ended").enqueue()
     confirmation, result, audited = reports_of(app, interface, action)
     assert all(re.search(r"(?<!least) 4 other jobs depend on these", f" {each}") for each in (confirmation, result))
     assert audited.endswith("which had 4 followers")
