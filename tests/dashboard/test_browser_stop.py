@@ -58,6 +58,6 @@ def test_a_confirmation_checks_every_job_by_itself(page, memory, monkeypatch):
         page.goto(f"{url}/jobs?state=waiting")
         click(page, "Cancel all", "link")
         expect(page.locator("#page")).to_contain_text("3 other jobs depend on these")
-        expect(page.locator("#unchecked")).to_have_count(0)
+        expect(page.locator("#unchecked, [data-keep]")).to_have_count(0)
         click(page, "Cancel 5 jobs")
         reports(page, "Cancelled 5 jobs. 3 other jobs depend on these.")

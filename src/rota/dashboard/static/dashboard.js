@@ -78,6 +78,7 @@ function update(fresh) {
   Idiomorph.morph(byId("page"), fresh.getElementById("page"), {
     callbacks: {
       beforeNodeMorphed(old, next) {
+        if (next.hasAttribute?.("data-keep")) return false;
         if (!old.dataset?.chart) return !old.matches?.(".filters, #unfold, .choice");
         old.dataset.chart = next.dataset.chart;
         return false;

@@ -118,7 +118,12 @@ def _confirmation(page: Page, values: MultiDict[str, str], problem: str | None =
     if count.before is not None and effects.followers.ids:
         effects += Effects(FollowerCount(partial=True))
     jobs = _without_refused(page, list(count.sample), effects)
-    if sampled:
+    # The first and the last request read the errors of the whole store. Between them, the page keeps its table.
+    shown["keeps_errors"] = count.before is not None and "counters" in values
+    if shown["keeps_errors"]:
+        errors: list[FailureGroup] = []
+        examined_all = False
+    elif sampled:
         errors, examined_all = _errors(page, search, jobs)
     else:
         errors = groups_among(page.store, jobs, page.site.redactor)
@@ -171,7 +176,7 @@ def _errors(page: Page, search: Search, sample: list[JobRow]) -> tuple[list[Fail
     rest = replace(rest, failed_since=None)
     if rest != Search() or 0 < len(waiting) < len(WAITING):  # the read of the Failures page cannot tell which jobs match
         return groups_among(page.store, sample, page.site.redactor), False
-    # `page.failing` would count all unfinished jobs, in every request of the count.
+    # `page.failing` would count all unfinished jobs.
     retrying = read_retrying(page.store, may_sample=True) if waiting else NO_JOBS
     jobs = read_failures(page.store, retrying) if failed else FailingJobs(NO_JOBS, retrying)
     found = jobs.groups(page.store, search, page.site.redactor, since=search.failed_since)
