@@ -211,11 +211,12 @@ def test_a_retry_offers_the_followers_behind_those_that_were_cancelled_by_hand(a
     assert "Also retry their cancelled followers" in previews_of(app, "retry", "failed")[1]
 
 
-def test_cancel_on_the_page_of_a_job_asks_only_if_it_has_followers(app):
+def test_cancel_on_the_page_of_a_job_asks_only_if_it_takes_followers_with_it(app):
     alone, parent = app.send("charge"), app.send("charge")
     client = client_of(app)
     pages = [client.get(f"/jobs/{job.id}") for job in (alone, parent)]
     app.named("mail").using(after=parent).enqueue()
+    app.named("clean up").using(after=alone, when="ended").enqueue()
     _, question = (submit(client, page, action="cancel") for page in pages)
     assert ("1 other job depends on these" in text(question), states(alone, parent)) == (True, ["cancelled", "queued"])
     assert "Cancelled 1 job. 1 other job depends on these" in text(submit(client, question))

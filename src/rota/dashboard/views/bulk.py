@@ -39,7 +39,7 @@ from rota.dashboard.page import Page, Subject
 from rota.dashboard.urls import local_url
 from rota.dashboard.views.jobs import ACTIONS, PAGE_SIZE
 from rota.errors import ConfigError, StoreError
-from rota.model import TRANSITIONS, UNFINISHED, Edit, JobRow, State, Transition
+from rota.model import AFTER, TRANSITIONS, UNFINISHED, Edit, JobRow, State, Transition
 from rota.model.states import WAITING
 from rota.stores.previews import previews
 
@@ -55,6 +55,8 @@ _SAMPLED = 200
 _COUNT_SECONDS = 1.0
 """How long one request keeps counting jobs and examining their side effects."""
 _SHOWN = 5
+_MAX_EXAMINED = 20
+"""With more followers, or more parents of a follower, Cancel on a job's page asks first without reading them all."""
 _EARLIER_SECONDS = 1.0
 """How long the failures before a retry's period are counted."""
 _COUNTS = {"seen": "matched", "followers": "revived"} | {
@@ -264,7 +266,16 @@ def change(page: Page) -> Response:
 
 def _takes_other_jobs(page: Page) -> bool:
     effects = effects_of(page.store, Transition.CANCEL, page.selected_jobs, page.now)
-    return bool(effects.followers or effects.gathered)
+    followers, ids = effects.followers, {job.id for job in page.selected_jobs}
+    if effects.gathered or followers.partial or len(followers.ids) > _MAX_EXAMINED:
+        return True
+    return not all(_goes_on(page, follower, ids) for follower in followers.ids)
+
+
+def _goes_on(page: Page, follower: str, parents: set[str]) -> bool:
+    """Return whether the follower runs however these parents end."""
+    links = [link for link in previews(page.store).links(follower, _MAX_EXAMINED, AFTER) if link.n and link.parent in parents]
+    return bool(links) and not any(link.strict for link in links)
 
 
 def _change_selected(page: Page, wanted: Change) -> Response:
