@@ -3,7 +3,7 @@
 import json
 import sys
 from dataclasses import dataclass
-from typing import Annotated
+from typing import Annotated, Literal
 
 import pydantic
 import pytest
@@ -19,6 +19,8 @@ from rota.worker import Worker
 
 pytestmark = pytest.mark.slow
 
+TOKEN = "hunter2hunter2"
+
 
 @dataclass
 class Refund:
@@ -26,12 +28,18 @@ class Refund:
 
     def __post_init__(self):
         if self.cents < 0:
-            raise ValueError("a refund is positive")
+            raise ValueError(f"a refund is positive, says {TOKEN}")
+
+
+@dataclass
+class Stamped:
+    def __post_init__(self):
+        self.job = current_job().id
 
 
 def waiting(app, kind, route="signal"):
     receive = "receive" if route == "signal" else "receive_next"
-    job = app.task(name="ask")(lambda: getattr(current_job(), receive)("reply", kind)).enqueue()
+    job = app.task(name="ask")(lambda token: getattr(current_job(), receive)("reply", kind)).enqueue(TOKEN)
     app.drain()
     return job
 
@@ -41,6 +49,7 @@ def waiting(app, kind, route="signal"):
     [
         (Refund, {"cents": -1}, {"cents": 1}),
         (list[Refund] | None, [{"cents": -1}], None),
+        (Literal["no"] | Annotated[Refund, "in cents"], {"cents": -1}, "no"),
         (pydantic.HttpUrl, "nowhere", "https://example.org/"),
     ],
 )
@@ -54,7 +63,7 @@ def test_a_value_that_only_the_type_refuses_is_a_mismatch(memory, kind, wrong, r
 
 
 @pytest.mark.parametrize("route", ["signal", "post"])
-def test_every_interface_refuses_it(app, route, monkeypatch):
+def test_every_interface_refuses_it_without_showing_the_jobs_secret(app, route, monkeypatch):
     job, value = waiting(app, Refund, route), '{"cents": -1}'
     path = "signal" if route == "signal" else "message"
     page = post(client_of(app), f"/jobs/{route}", {"id": job.id, "name": "reply", "value": value})
@@ -63,7 +72,7 @@ def test_every_interface_refuses_it(app, route, monkeypatch):
     monkeypatch.setattr(sys.modules[__name__], "shop", app, raising=False)
     command = Call().result("jobs", route, job.id, "reply", value, "--app", f"{__name__}:shop")
     assert (page.status_code, response.status_code, command.exit_code) == (400, 422, 1)
-    assert all("a refund is positive" in each for each in (text(page), response.text, command.stderr))
+    assert all("a refund is positive, says [redacted]" in each for each in (text(page), response.text, command.stderr))
 
 
 @pytest.mark.parametrize(
@@ -71,6 +80,7 @@ def test_every_interface_refuses_it(app, route, monkeypatch):
     [
         (Refund, '{"cents": -1}', False, True),
         (Annotated[int, pydantic.AfterValidator(abs)], "1", True, True),
+        (Stamped, "{}", True, True),
         (dict[str, int], "{}", False, False),
     ],
 )

@@ -8,9 +8,9 @@ from functools import reduce
 from inspect import getattr_static
 from operator import or_
 from types import NoneType, UnionType
-from typing import Any, Union, get_args, get_origin
+from typing import Annotated, Any, Literal, Union, get_args, get_origin
 
-_UNION = "|"
+_UNION, _LITERAL = "|", "="
 _CONSTANTS: dict[str, object] = {"None": NoneType, "...": Ellipsis}
 
 
@@ -20,8 +20,13 @@ def reference_to(kind: object) -> Any:
     >>> reference_to(tuple[int | None, ...])
     ['builtins:tuple', ['|', 'builtins:int', 'None'], '...']
     """
-    if (origin := get_origin(kind)) is not None:
-        return [_UNION if origin in (Union, UnionType) else reference_to(origin), *map(reference_to, get_args(kind))]
+    origin, arguments = get_origin(kind), get_args(kind)
+    if origin is Literal and all(type(each) in (str, int, bool, NoneType) for each in arguments):
+        return [_LITERAL, *arguments]
+    if origin is Annotated and all(isinstance(each, str) for each in arguments[1:]):  # these change no rule
+        return reference_to(arguments[0])
+    if origin is not None:
+        return [_UNION if origin in (Union, UnionType) else reference_to(origin), *map(reference_to, arguments)]
     for name, constant in _CONSTANTS.items():
         if kind is constant:
             return name
@@ -41,6 +46,8 @@ def loaded_type(reference: Any) -> Any:
 def _find(reference: Any) -> Any:
     if isinstance(reference, list):
         origin, *arguments = reference
+        if origin == _LITERAL:
+            return Literal[tuple(arguments)]
         found = tuple(map(_find, arguments))
         return reduce(or_, found) if origin == _UNION else _find(origin)[found]
     if reference in _CONSTANTS:

@@ -32,7 +32,7 @@ def value_decoder(kind: object, path: str, cache: dict[object, Signature] | None
         except ArgumentsError as error:
             problem = str(error).partition("the return annotation: result")[2]
             without_advice = problem.rpartition("; ")[0] or problem  # which is for the author of a function
-            raise ArgumentsError(f"{path} does not fit its type: value{without_advice}") from None
+            raise ArgumentsError(f"{path} does not fit its type: value{without_advice}") from error.__cause__
 
     return decode
 

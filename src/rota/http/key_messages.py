@@ -61,7 +61,9 @@ def _post(context: Context, task: AnyTask, body: bytes) -> Response:
         id = scoped_name(context.grant, check_name("message id", id))
     holder = None if app.eager else holder_of(app.store, task.name, new.key)
     if holder is not None:
-        refuse_mismatch(check_message(app.store, holder.id, call.name, text, id).by_own_type(app, holder, text))
+        refuse_mismatch(
+            context, holder, check_message(app.store, holder.id, call.name, text, id).by_own_type(app, holder, text)
+        )
     job = task.client.post_to_key(new, (call.name, raw_json(text), id), call.id_until, None)
     if job is not None and not app.eager:
         shown = JobSecrets(context.redactor, new).text(call.name)

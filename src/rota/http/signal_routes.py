@@ -51,7 +51,9 @@ def _post(context: Context, job: JobRow, name: str, message_id: str | None, body
     refuse_placeholder(context, name, text)
     if message_id is not None and context.grant.scopes("key"):
         message_id = scoped_name(context.grant, check_name("message id", message_id))
-    refuse_mismatch(check_message(context.app.store, id, name, text, message_id).by_own_type(context.app, job, text))
+    refuse_mismatch(
+        context, job, check_message(context.app.store, id, name, text, message_id).by_own_type(context.app, job, text)
+    )
     added = context.app.get(id).post(name, value, message_id)
     if added:
         context.audit("post", f"posted a message {shown!r} to job {id}", [id])
@@ -65,7 +67,7 @@ def _send(context: Context, job: JobRow, name: str, kind: str, body: bytes) -> R
     text, value = _read(kind, body)
     # A provider that calls a signed link sends fields of its own, and its caller cannot correct them.
     check = check_signal(app.store, id, name, text, is_strict=context.signed_link is None).by_own_type(app, job, text)
-    refuse_mismatch(check)
+    refuse_mismatch(context, job, check)
     if context.signed_link is None:
         refuse_placeholder(context, name, text)
     try:
@@ -100,9 +102,9 @@ def _read(kind: str, body: bytes) -> tuple[str, object]:
         raise HttpError(400, str(error)) from None
 
 
-def refuse_mismatch(check: SignalCheck) -> None:
+def refuse_mismatch(context: Context, job: JobRow, check: SignalCheck) -> None:
     if check.mismatch:
-        raise HttpError(422, f"{check.mismatch}. The job expects {check.expected}", parameter="body")
+        raise HttpError(422, context.secrets(job).text(f"{check.mismatch}. The job expects {check.expected}"), parameter="body")
 
 
 def refuse_placeholder(context: Context, name: str, text: str) -> None:

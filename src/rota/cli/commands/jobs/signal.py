@@ -16,6 +16,7 @@ from rota.codec.typed_json import RefusedJson
 from rota.codec.untyped import raw_json
 from rota.errors import ArgumentsError, MoveRefused
 from rota.model import State
+from rota.tasks.redaction.jobs import JobSecrets
 from rota.tasks.redaction.placeholders import check_value
 
 
@@ -54,9 +55,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
     check = check_signal(app.store, id, name, value).by_own_type(app, job, value).without(shown.secrets)
     if check.mismatch and not force:
         sent = late = False
-        problem = (
-            f"{check.mismatch}. The job expects {check.expected}. Correct the value, or pass --force if the type has changed"
-        )
+        problem = _refusal(check, shown.secrets)
     else:
         sent = app.signal(id, name, raw, keep=keep)
         late = not sent and was_late(app.store, id, name, check)
@@ -65,7 +64,7 @@ def signal(ctx: click.Context, id: str, name: str, value: str, force: bool, keep
         overridden = ", overriding its type" if check.mismatch else ""
         audit(app, "signal", f"sent the signal {shown.name(name)!r} to job {id}{overridden}", ids=[id])
     if as_json:
-        write_json({"id": id, "name": shown.name(name), "sent": sent, "late": late} | _check_record(check))
+        write_json({"id": id, "name": shown.name(name), "sent": sent, "late": late} | _check_record(check, shown.secrets))
     elif sent:
         echo(f"{id}  signalled{f'; deliver it with rota jobs retry {id}' if stopped else ''}")
     elif late:
@@ -110,15 +109,19 @@ def post(ctx: click.Context, id: str, name: str, value: str, message_id: str | N
         overridden = ", overriding its type" if check.mismatch else ""
         audit(app, "post", f"posted a message {shown.name(name)!r} to job {id}{overridden}", ids=[id])
     if as_json:
-        write_json({"id": id, "name": shown.name(name), "added": added} | _check_record(check))
+        write_json({"id": id, "name": shown.name(name), "added": added} | _check_record(check, shown.secrets))
     elif refused:
-        advice = "Correct the value, or pass --force if the type has changed"
-        echo(f"{id}  got no message: {check.mismatch}. The job expects {check.expected}. {advice}", err=True)
+        echo(f"{id}  got no message: {_refusal(check, shown.secrets)}", err=True)
     else:
         echo(f"{id}  {'posted' if added else 'has had a message with that id, so nothing was added'}")
     if refused:
         ctx.exit(1)
     _warn(check)
+
+
+def _refusal(check: SignalCheck, secrets: JobSecrets) -> str:
+    expected = secrets.text(str(check.expected))
+    return f"{check.mismatch}. The job expects {expected}. Correct the value, or pass --force if the type has changed"
 
 
 def _warn(check: SignalCheck) -> None:
@@ -135,5 +138,6 @@ def _raw_value(value: str) -> object:
         raise click.UsageError(str(error)) from None
 
 
-def _check_record(check: SignalCheck) -> dict[str, object]:
-    return {"expects": check.expected and str(check.expected), "mismatch": check.mismatch, "warning": check.warning}
+def _check_record(check: SignalCheck, secrets: JobSecrets) -> dict[str, object]:
+    expects = check.expected and secrets.text(str(check.expected))
+    return {"expects": expects, "mismatch": check.mismatch, "warning": check.warning}
