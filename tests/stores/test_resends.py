@@ -44,7 +44,7 @@ def children(store):
 
 
 def lose_replies(proxy, times, store):
-    """Cut the connection in place of the replies to the first requests that name a parcel, once that is stored."""
+    """Cut the connection in place of the replies to the first requests that name a teapot, once that is stored."""
     requests = itertools.count()
 
     def watch(link):
@@ -53,7 +53,7 @@ def lose_replies(proxy, times, store):
             link.cut()
 
         def on_request(data):
-            if b"parcel" in data and next(requests) < times:
+            if b"teapot" in data and next(requests) < times:
                 link.silence("replies")
                 threading.Thread(target=cut).start()
 
@@ -85,7 +85,7 @@ def test_a_job_that_is_resent_while_it_finishes_is_not_stored_again(store, store
 def test_a_job_that_waited_for_a_commit_is_resent_without_a_twin(store, store_url):
     with FaultProxy.before(store_url) as proxy, Rota(proxy.url) as app:
         lose_replies(proxy, 1, store)
-        insert = DeferredInsert([new(queue="later", args='["parcel"]')], app.store, None, app.now)
+        insert = DeferredInsert([new(queue="later", args='["teapot"]')], app.store, None, app.now)
         with pytest.raises(StoreUnavailable):
             insert.run()
         while_jobs_finish(store_url, insert.run)
@@ -158,11 +158,11 @@ def test_a_job_resends_a_child_once_if_that_may_run_twice(store, store_url, send
 
         @app.task(name="sync", queue="orders", max_attempts=1)
         def order() -> None:
-            ship.enqueue("parcel")
+            ship.enqueue("teapot")
 
         @app.task(name="async", queue="orders", max_attempts=1)
         async def aorder() -> None:
-            await ship.aenqueue("parcel")
+            await ship.aenqueue("teapot")
 
         parent = app.tasks[sender].enqueue()
         with working(app, queues=["orders"]):

@@ -13,6 +13,9 @@ local ENVELOPE = '\31envelope\0310'
 -- The messages that `promote` has to report, each as the fields of `rota.stores.shared.unread.Undelivered`.
 local UNDELIVERED = base .. ':undelivered'
 
+-- The links that one step of the scan for the ids of messages examines.
+local ID_SCAN = 100000
+
 -- Return whether a job can have envelopes: it has links, and has or had a unique key. A KEY_WAITING key is gone after the first
 -- claim.
 function Unread.is_possible(job) return job[LINKED] and (job[KEY] or job[KEY_WAITING]) end
@@ -150,7 +153,7 @@ end
 function Unread.read_staying_ids(staying, id, moves_from)
   local cursor, found = '0', 0
   repeat
-    local page = call('HSCAN', Links.key(id), cursor, 'MATCH', POSTED .. '*', 'COUNT', 1000000)
+    local page = call('HSCAN', Links.key(id), cursor, 'MATCH', POSTED .. '*', 'COUNT', ID_SCAN)
     local flat = page[2]
     for at = 1, #flat, 2 do
       local field, link = flat[at], cmsgpack.unpack(flat[at + 1])
