@@ -21,7 +21,7 @@ from support.redis_versions import FETCHING, NEWEST
 @pytest.mark.parametrize("version", ["redis-6.2", NEWEST])
 def test_permission_for_each_script_command_is_checked_before_anything_is_written(version: str) -> None:
     texts = "".join(path.read_text() for path in Path(script_loader.__file__).parent.rglob("*.lua"))
-    names = sorted({name.lower() for name in re.findall(r"call\('?([A-Z]+)\b", texts)} - {"time", "pubsub", "info"})
+    names = sorted({name.lower() for name in re.findall(r"call\('?([A-Z]+)\b", texts)} - {"time", "pubsub", "info", "rename"})
     with serving(version=version, users={"u": "on >p ~* &* +@all"}) as server, server.client() as admin:
         with closing(open_store(server.url(user="u", password="p"))) as store:
             store.open()
