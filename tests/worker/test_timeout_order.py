@@ -166,13 +166,15 @@ def test_a_cancellation_during_the_wait_prevents_the_retry(app: Rota, start_time
 
 @pytest.mark.parametrize("kind", ["sync", "to_thread"])
 def test_a_job_that_waits_for_its_thread_has_a_stack(app: Rota, start_timeout: StartTimeout, kind: str) -> None:
-    go = threading.Event()
+    go, is_awaited = threading.Event(), threading.Event()
 
     def call_the_bank() -> None:
+        assert kind == "sync" or is_awaited.wait(PATIENCE)  # until then, the event loop is still starting this thread
         start_timeout()
         go.wait(PATIENCE)
 
     async def pay() -> None:
+        asyncio.get_running_loop().call_soon(is_awaited.set)
         await asyncio.to_thread(call_the_bank)
 
     task = app.task(call_the_bank if kind == "sync" else pay, timeout=0.01, max_attempts=1)
