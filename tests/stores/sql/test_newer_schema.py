@@ -145,7 +145,7 @@ def test_a_migration_plan_reports_which_reads_and_writes_it_blocks(postgres_serv
         assert (planned.older, planned.remark) == (False, "they know no colours")
         assert planned.locks == [
             "rota_jobs: reads and writes are blocked until the migrations commit; all its rows (about 300) are read",
-            "rota_history: writes are blocked until the migrations commit; all its rows (about 0) are changed",
+            "rota_history: writes are blocked until the migrations commit; all its rows (about 0) are read, and may be changed",
         ]
         assert app.pending() == []
 

@@ -322,14 +322,14 @@ def _sqlite_locks(text: str, existing: Container[str]) -> list[str]:
 
 
 def _scanned_tables(statements: Iterable[str]) -> dict[str, str]:
-    """Map each table that these statements scan to what happens to its rows: "read" or "changed"."""
+    """Map each table that these statements scan to what happens to its rows, such as "read"."""
     scanned: dict[str, str] = {}
     for statement in statements:
         if found := _CREATE_INDEX.match(statement):
             scanned.setdefault(found[1], "read")
         elif (found := _MODIFY_TABLE.match(statement)) and not _CATALOG_ONLY.match(statement):
             if not statement.startswith("insert"):
-                scanned[found[1]] = "changed"
+                scanned[found[1]] = "read, and may be changed"
             for table in _SOURCE.findall(statement):
                 scanned.setdefault(table, "read")
     return scanned
