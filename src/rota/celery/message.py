@@ -22,7 +22,7 @@ from kombu.exceptions import ContentDisallowed, DecodeError
 from kombu.utils import json as kombu_json
 from kombu.utils.encoding import ensure_bytes
 
-from rota.celery.secrets import MAPS, TaskFinder, names_for_redaction, secret_positions
+from rota.celery.secrets import MAPS, TaskFinder, has_positional_secret, secret_positions
 from rota.celery.summaries import HEADERS, CustomSummary
 from rota.rules.celery_signatures import Path, later_ids
 from rota.tasks.redaction.values import CELERY_ENVELOPE, REDACTED, Redactor
@@ -98,7 +98,7 @@ class Message(msgspec.Struct, frozen=True):
         parts = self._json_parts()
         decoded = parts or self._parts_with_calls(accept)
         is_nested = bool(decoded) and (not parts or self.may_have_calls())
-        has_names = bool(names_for_redaction(find(self.task)))
+        has_names = has_positional_secret(find(self.task))
         secrets: dict[Path, str] = {}
         if decoded and (is_nested or has_names):
             found = secret_positions(self.task, decoded[0], decoded[1], find, nested=is_nested)

@@ -53,7 +53,7 @@ def secret_positions(
         callbacks = {id(each) for _, each in signatures(later)}
         calls += [_call_of(path, each, gets_result=id(each) in callbacks) for path, each in inner]
     for call in calls:
-        if not (call.counts and isinstance(call.task, str) and names_for_redaction(found := find(call.task))):
+        if not (call.counts and isinstance(call.task, str) and has_positional_secret(found := find(call.task))):
             continue
         names = _names(found, min(call.counts), max(call.counts), frozenset(call.keywords), call.prepended)
         values = (each for given in lists_at(message, call.path) for each in with_names(names, given))
@@ -81,7 +81,7 @@ def _names(task: Any, shortest: int, longest: int, keywords: frozenset[str], pre
 
     If a call has too few arguments or too many, a decorator or a caller adds or takes some, and the others may move that far.
     """
-    parameters = [each for each in _signature(task).parameters.values() if each.kind not in _BY_KEYWORD]
+    parameters = _positional(task)
     names = [each.name for each in parameters]
     has_rest = parameters[-1].kind is Parameter.VAR_POSITIONAL
     fixed = parameters[:-1] if has_rest else parameters
@@ -129,11 +129,13 @@ def has_secret_parameter(task: Any) -> bool:
 
 
 @lru_cache(1024)
-def names_for_redaction(task: Any) -> tuple[str, ...]:
-    """Return the names of a task's positional parameters if one of them is secret. An unknown task has none."""
-    parameters = () if task is None else _signature(task).parameters.values()
-    names = tuple(each.name for each in parameters if each.kind not in _BY_KEYWORD)
-    return names if any(_redactor.is_secret(each, 0) for each in names) else ()  # `max_tokens` is a count
+def has_positional_secret(task: Any) -> bool:
+    """Return whether a task has a positional parameter that is secret. A count such as `max_tokens` is not."""
+    return task is not None and any(_redactor.is_secret(each.name, 0) for each in _positional(task))
+
+
+def _positional(task: Any) -> list[Parameter]:
+    return [each for each in _signature(task).parameters.values() if each.kind not in _BY_KEYWORD]
 
 
 @lru_cache(1024)
