@@ -1,5 +1,6 @@
 """A value that repeats its parts is refused before it has expanded."""
 
+import io
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -74,6 +75,12 @@ def test_the_parts_of_a_registered_type_do_not_count(monkeypatch: pytest.MonkeyP
     tree = doubled(Tree)
     monkeypatch.setitem(REGISTERED, Tree, Registration(lambda _: "oak", lambda _: tree))
     assert taking(list[Tree]).encode(([tree, tree],), {}, LIMIT) == '{"document":["oak","oak"]}'
+
+
+def test_an_encoder_that_uses_its_value_up_is_called_once(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setitem(REGISTERED, io.StringIO, Registration(io.StringIO.read, io.StringIO))
+    monkeypatch.setattr("rota.codec.json_values._last_size", 0)  # so the first buffer is too small
+    assert "x" * 900 in encode_untyped((Tree([], io.StringIO("x" * 900)),), {}, LIMIT)
 
 
 def test_the_parts_that_a_model_does_not_store_do_not_count() -> None:

@@ -81,7 +81,6 @@ class NotSerializable(TypeError):
 
 encode_json = msgspec.json.Encoder(enc_hook=encode_hook).encode
 """Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
-_encode_into = msgspec.json.Encoder(enc_hook=encode_hook).encode_into
 _last_size = 0
 """Values of a similar size follow each other, and a buffer that is too small costs another pass."""
 
@@ -90,13 +89,22 @@ def encode_bounded(value: object, limit: int, subject: str) -> bytes:
     """Like `encode_json`, but give up with `PayloadTooLarge` at twice the limit. `check_size` names any smaller size."""
     global _last_size
     size = min(_last_size + _last_size // 4, 2 * limit) + 256
+    converted: dict[int, tuple[object, object]] = {}
+
+    def convert_once(part: object) -> object:
+        """A later pass must not call the user's encoder again, which may have used its value up."""
+        if id(part) not in converted:
+            converted[id(part)] = encode_hook(part), part  # the part keeps its id from being used again
+        return converted[id(part)][0]
+
+    encoder = msgspec.json.Encoder(enc_hook=convert_once)
     token = SIZE_LIMIT.set(limit)
     try:
         while True:
             buffer = bytearray(size)
             try:
                 with memoryview(buffer):  # it keeps the encoder from growing the buffer
-                    _encode_into(value, buffer)
+                    encoder.encode_into(value, buffer)
                 _last_size = len(buffer)
                 return bytes(buffer)
             except BufferError:
