@@ -48,7 +48,8 @@ def secret_positions(
     calls = [_call_of((), message)]
     if nested:
         arguments = {"args": args, "kwargs": kwargs}
-        inner = list(signatures(arguments, in_arguments=True))
+        # A walk visits an object once, and a pickled one may be in both parts.
+        inner = [each for part, value in arguments.items() for each in signatures({part: value}, in_arguments=True)]
         later = [arguments] if task == _UNLOCK else [followers(each) for _, each in inner]
         callbacks = {id(each) for _, each in signatures(later)}
         calls += [_call_of(path, each, gets_result=id(each) in callbacks) for path, each in inner]

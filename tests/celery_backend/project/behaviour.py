@@ -322,6 +322,12 @@ def test_a_nested_call_hides_only_its_secret(name):
     assert ORDER in shown or name == "map"
 
 
+def test_a_pickled_call_that_is_in_both_args_and_kwargs_is_hidden_in_both():
+    call = shop.pay.s(ORDER, TOKEN)
+    [job] = jobs_of(shop.echo.apply_async([call], {"then": call}, queue="unserved", serializer="pickle"))
+    assert TOKEN not in str(Redactor().arguments(job.row))
+
+
 @pytest.mark.parametrize("name", ["starmap", "map"])
 def test_a_nested_call_gets_its_secret_and_its_error_loses_it(worker, name):
     result = NESTED[name]().apply_async(compression="zlib")
