@@ -6,7 +6,7 @@ import pytest
 from msgspec.structs import replace
 
 from rota._utils.clock import SECOND
-from rota.execution.attempt import TIMED_OUT
+from rota.execution.attempt import CANCELLED, TIMED_OUT
 from rota.execution.attempt_error import StepTimeout
 from rota.execution.batches.call import BatchCall
 from rota.model import SUCCEEDED, Again, Failed, Snoozed
@@ -47,6 +47,15 @@ def test_a_job_that_can_be_interrupted_has_some_seconds_to_stop(parts, function,
     worker.slots.start_timer(hung)
     assert (state_after(worker, timeouts, 1), hung.interrupted) == ([], True)
     assert [state_after(worker, timeouts, seconds) for seconds in (grace - 0.01, 0.01)] == [[], [Again]]
+
+
+def test_a_job_that_is_cancelled_just_before_its_timeout_still_has_those_seconds(parts):
+    worker = parts(function=coroutine, timeout=1)
+    timeouts = Timeouts(worker.slots)
+    [hung] = worker.hold()
+    worker.slots.start_timer(hung)
+    hung.interrupt(CANCELLED)
+    assert [len(state_after(worker, timeouts, seconds)) for seconds in (1, 4.99, 0.01)] == [0, 0, 1]
 
 
 def test_a_job_that_runs_at_most_once_fails_although_the_thread_that_decides_is_stalled(parts, monkeypatch):

@@ -86,9 +86,10 @@ class Timeouts:
                 if not attempt.interrupted:  # it has just claimed its end, which has moved its deadline
                     self._slots.end_delay(attempt)
                     continue
-                if stoppable:
-                    attempt.extend_deadline(now + (_KILL_GRACE if attempt.task.isolated else _INTERRUPT_GRACE))
-                    continue
+            if stoppable and not attempt.had_grace:  # also after a cancellation, which may have only just arrived
+                attempt.had_grace = True
+                attempt.extend_deadline(now + (_KILL_GRACE if attempt.task.isolated else _INTERRUPT_GRACE))
+                continue
             self._abandon(attempt)
 
     def bar_reruns(self, store: Store) -> None:
