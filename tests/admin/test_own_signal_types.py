@@ -2,6 +2,7 @@
 
 import json
 import sys
+from contextvars import ContextVar, copy_context
 from dataclasses import dataclass
 from typing import Annotated, Literal
 
@@ -37,6 +38,18 @@ class Stamped:
         self.job = current_job().id
 
 
+tenant = ContextVar("tenant", default="nobody")
+
+
+@dataclass
+class Approval:
+    by: str
+
+    def __post_init__(self):
+        if self.by != tenant.get():
+            raise ValueError("another tenant's")
+
+
 def waiting(app, kind, route="signal"):
     receive = "receive" if route == "signal" else "receive_next"
     job = app.task(name="ask")(lambda token: getattr(current_job(), receive)("reply", kind)).enqueue(TOKEN)
@@ -60,6 +73,18 @@ def test_a_value_that_only_the_type_refuses_is_a_mismatch(memory, kind, wrong, r
         for value in map(json.dumps, (wrong, right))
     ]
     assert [(bool(check.mismatch), check.unchecked) for check in checks] == [(True, None), (False, None)]
+
+
+def test_a_validator_sees_the_jobs_context_variables():
+    with Rota("memory://", context=[tenant]) as app:
+        context = copy_context()
+        context.run(tenant.set, "acme")
+        job = context.run(waiting, app, Approval)
+        checks = [
+            check_signal(app.store, job.id, "reply", value).by_own_type(app, job.refresh().row, value)
+            for value in ('{"by": "acme"}', '{"by": "nobody"}')
+        ]
+    assert ([bool(check.mismatch) for check in checks], tenant.get()) == ([False, True], "nobody")
 
 
 @pytest.mark.parametrize("route", ["signal", "post"])
