@@ -76,8 +76,8 @@ class IndexBuilder:
                 [(is_builder,)] = session.run("try_lock_indexes", schema_params(self._queries))
                 session.run("no_timeouts", {})
             elif background:
-                # `_run` logs this message as the reason for its warning that an index is missing.
-                raise StoreError("behind a transaction pooler, workers do not build it")
+                # `_run` logs this message as the reason for its warning.
+                raise StoreError("behind a transaction pooler, workers do not build the missing ones")
             else:
                 is_builder = stack.enter_context(self._lock_behind_pooler())
             if not is_builder:
@@ -123,9 +123,7 @@ class IndexBuilder:
             self.build(background=True)
         except RotaError as error:
             if not self._stopping.is_set():
-                log.warning(
-                    "an index is missing, so some queries are slow: run `rota migrate` as the tables' owner (%s)", error
-                )
+                log.warning("the indexes could not be checked or built: run `rota migrate` as the tables' owner (%s)", error)
 
     @contextmanager
     def _lock_behind_pooler(self) -> Iterator[bool]:
