@@ -18,9 +18,6 @@ log = logging.getLogger("rota")
 DEFAULT_TIMEOUT = 20.0
 """Seconds without a reply after which a connection is replaced. An idle connection is pinged after a quarter of that time."""
 
-_MAX_INTERVAL = 30.0
-"""Each probe counts as its thread's progress, and a worker gives up a dispatcher that makes none for two minutes."""
-
 _UNKNOWN_TIMEOUTS = 15
 """The longest wait, as a multiple of the timeout, while probes cannot tell whether the server is working on the request."""
 
@@ -56,8 +53,6 @@ class Deadline:
     >>> deadline = Deadline(20.0, "the shop", TimeoutError)
     >>> 0 < deadline.check(arrived=lambda: False) <= deadline.interval
     True
-    >>> Deadline(600.0, "the shop", TimeoutError).interval
-    30.0
     """
 
     def __init__(
@@ -65,7 +60,7 @@ class Deadline:
     ) -> None:
         """`server` is the name for the log, or `None` to log nothing. `error` creates the driver's error for a timeout."""
         self.timeout = timeout
-        self.interval = min(timeout / 4, _MAX_INTERVAL)
+        self.interval = timeout / 4
         """Seconds of quiet before an idle connection is pinged, and between probes."""
         self.expired: Exception | None = None
         """The error with which the connection was given up, if it was."""
