@@ -83,6 +83,13 @@ def test_an_encoder_that_uses_its_value_up_is_called_once(monkeypatch: pytest.Mo
     assert "x" * 900 in encode_untyped((Tree([], io.StringIO("x" * 900)),), {}, LIMIT)
 
 
+def test_an_encoder_may_return_the_same_dict_for_each_value(monkeypatch: pytest.MonkeyPatch) -> None:
+    reused: dict[str, str] = {}
+    monkeypatch.setitem(REGISTERED, io.StringIO, Registration(lambda file: reused.update(text=file.read()) or reused, dict))
+    monkeypatch.setattr("rota.codec.json_values._last_size", 0)
+    assert "first" in encode_untyped([Tree([], io.StringIO(text)) for text in ("first", "x" * 800)], {}, LIMIT)
+
+
 def test_the_parts_that_a_model_does_not_store_do_not_count() -> None:
     class Planted(pydantic.BaseModel):
         tree: Annotated[Any, pydantic.PlainSerializer(lambda _: "oak"), pydantic.BeforeValidator(lambda _: tree)]

@@ -94,7 +94,10 @@ def encode_bounded(value: object, limit: int, subject: str) -> bytes:
     def convert_once(part: object) -> object:
         """A later pass must not call the user's encoder again, which may have used its value up."""
         if id(part) not in converted:
-            converted[id(part)] = encode_hook(part), part  # the part keeps its id from being used again
+            plain = encode_hook(part)
+            if isinstance(plain, dict | list | bytearray):  # the encoder may refill it for the next part
+                plain = msgspec.Raw(encode_bounded(plain, limit, subject))
+            converted[id(part)] = plain, part  # the part keeps its id from being used again
         return converted[id(part)][0]
 
     encoder = msgspec.json.Encoder(enc_hook=convert_once)
