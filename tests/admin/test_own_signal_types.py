@@ -75,16 +75,17 @@ def test_a_value_that_only_the_type_refuses_is_a_mismatch(memory, kind, wrong, r
     assert [(bool(check.mismatch), check.unchecked) for check in checks] == [(True, None), (False, None)]
 
 
-def test_a_validator_sees_the_jobs_context_variables():
+@pytest.mark.parametrize("owner", ["acme", "nobody"])
+def test_a_validator_sees_the_jobs_context_variables_and_not_the_senders(owner):
+    enqueuer, sender = copy_context(), copy_context()
+    if owner != "nobody":
+        enqueuer.run(tenant.set, owner)
+    sender.run(tenant.set, "ops")
     with Rota("memory://", context=[tenant]) as app:
-        context = copy_context()
-        context.run(tenant.set, "acme")
-        job = context.run(waiting, app, Approval)
-        checks = [
-            check_signal(app.store, job.id, "reply", value).by_own_type(app, job.refresh().row, value)
-            for value in ('{"by": "acme"}', '{"by": "nobody"}')
-        ]
-    assert ([bool(check.mismatch) for check in checks], tenant.get()) == ([False, True], "nobody")
+        job = enqueuer.run(waiting, app, Approval).refresh()
+        values = [json.dumps({"by": by}) for by in (owner, "ops")]
+        checks = [sender.run(check_signal(app.store, job.id, "reply", each).by_own_type, app, job.row, each) for each in values]
+    assert ([bool(check.mismatch) for check in checks], sender[tenant]) == ([False, True], "ops")
 
 
 @pytest.mark.parametrize("route", ["signal", "post"])
