@@ -77,7 +77,7 @@ class IndexBuilder:
                 session.run("no_timeouts", {})
             elif background:
                 # `_run` logs this message as the reason for its warning.
-                raise StoreError("behind a transaction pooler, workers do not build the missing ones")
+                raise StoreError("behind a transaction pooler, workers do not build it")
             else:
                 is_builder = stack.enter_context(self._lock_behind_pooler())
             if not is_builder:
@@ -123,7 +123,10 @@ class IndexBuilder:
             self.build(background=True)
         except RotaError as error:
             if not self._stopping.is_set():
-                log.warning("the indexes could not be checked or built: run `rota migrate` as the tables' owner (%s)", error)
+                log.warning(
+                    "an index may be missing, which makes some queries slow: run `rota migrate` as the tables' owner (%s)",
+                    error,
+                )
 
     @contextmanager
     def _lock_behind_pooler(self) -> Iterator[bool]:
