@@ -87,8 +87,7 @@ class Timeouts:
                     self._slots.end_delay(attempt)
                     continue
             if stoppable and not attempt.had_grace:  # also after a cancellation, which may have only just arrived
-                attempt.had_grace = True
-                attempt.extend_deadline(now + (_KILL_GRACE if attempt.task.isolated else _INTERRUPT_GRACE))
+                attempt.give_grace(now + (_KILL_GRACE if attempt.task.isolated else _INTERRUPT_GRACE))
                 continue
             self._abandon(attempt)
 
