@@ -146,6 +146,7 @@ def test_a_job_in_a_backlog_costs_no_more_than_it_did() -> None:
     simulate(scenario)
 
 
+@pytest.mark.slow(unless="one step")
 @pytest.mark.parametrize(("case", "steps"), [("one step", "a"), ("five steps", "abcde")])
 def test_a_job_with_steps_costs_no_more_than_it_did(case: str, steps: str) -> None:
     def scenario(site: Site) -> None:

@@ -40,6 +40,7 @@ def end(how: str) -> None:
         raise ConnectionError("the server is down")
 
 
+@pytest.mark.slow(unless="fails")
 @pytest.mark.parametrize("how", ["succeeds", "fails", "retried"])
 def test_a_job_with_a_resource_leaves_no_cyclic_garbage(app: Rota, monkeypatch: pytest.MonkeyPatch, how: str) -> None:
     monkeypatch.setattr(logging.getLogger("rota"), "propagate", False)  # pytest would keep the records and their exceptions

@@ -33,6 +33,7 @@ def test_only_a_later_run_reads_the_saved_steps(app, monkeypatch):
     assert (job.refresh().status, reads) == ("succeeded", [2])
 
 
+@pytest.mark.slow(unless="async")
 @pytest.mark.parametrize("kind", ["sync", "async"])
 def test_a_finished_job_frees_its_steps_and_closures_without_the_cycle_collector(app, kind):
     class Document: ...
