@@ -79,15 +79,27 @@ def test_the_parts_of_a_registered_type_do_not_count(monkeypatch: pytest.MonkeyP
 
 def test_an_encoder_that_uses_its_value_up_is_called_once(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(REGISTERED, io.StringIO, Registration(io.StringIO.read, io.StringIO))
-    monkeypatch.setattr("rota.codec.json_values._last_size", 0)  # so the first buffer is too small
     assert "x" * 900 in encode_untyped((Tree([], io.StringIO("x" * 900)),), {}, LIMIT)
 
 
 def test_an_encoder_may_return_the_same_dict_for_each_value(monkeypatch: pytest.MonkeyPatch) -> None:
     reused: dict[str, str] = {}
     monkeypatch.setitem(REGISTERED, io.StringIO, Registration(lambda file: reused.update(text=file.read()) or reused, dict))
-    monkeypatch.setattr("rota.codec.json_values._last_size", 0)
     assert "first" in encode_untyped([Tree([], io.StringIO(text)) for text in ("first", "x" * 800)], {}, LIMIT)
+
+
+@pytest.mark.parametrize("registered", [False, True])
+def test_a_getter_that_uses_its_value_up_is_called_once(registered: bool, monkeypatch: pytest.MonkeyPatch) -> None:
+    class Upload(Tree):
+        label = property(lambda self: self.file.read(), lambda self, text: setattr(self, "file", io.StringIO(text)))
+
+    if registered:  # then the value is walked before it is encoded
+        monkeypatch.setitem(REGISTERED, io.BytesIO, Registration(io.BytesIO.read, io.BytesIO))
+    assert "x" * 90_000 in encode_untyped((Upload([], "x" * 90_000),), {}, 100_000)
+
+
+def test_a_limit_may_exceed_the_memory() -> None:
+    assert encode_untyped(([1],), {}, 2**50) == '{"*":[[1]]}'
 
 
 def test_the_parts_that_a_model_does_not_store_do_not_count() -> None:

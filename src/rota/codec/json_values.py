@@ -4,15 +4,17 @@ from __future__ import annotations
 
 import sys
 from collections import deque
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from datetime import date, timedelta
 from functools import cache
+from inspect import getattr_static, ismemberdescriptor
 from pathlib import PurePath
 from typing import Any
 
 import msgspec
 
+from rota._utils.type_cache import once_per_type
 from rota.codec.converters.pydantic import pydantic_converter
 from rota.codec.dates import unfaked
 from rota.codec.registry import REGISTERED, registration_of
@@ -79,43 +81,46 @@ class NotSerializable(TypeError):
     """A value cannot be serialized as JSON."""
 
 
-encode_json = msgspec.json.Encoder(enc_hook=encode_hook).encode
+_encoder = msgspec.json.Encoder(enc_hook=encode_hook)
+encode_json = _encoder.encode
 """Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
-_last_size = 0
-"""Values of a similar size follow each other, and a buffer that is too small costs another pass."""
+_LARGEST_BOUND = 64 * 2**20
+"""A larger limit would reserve too much address space, so it is only checked after the encoding."""
+_spare_buffers: list[bytearray] = []
 
 
 def encode_bounded(value: object, limit: int, subject: str) -> bytes:
-    """Like `encode_json`, but give up with `PayloadTooLarge` at twice the limit. `check_size` names any smaller size."""
-    global _last_size
-    size = min(_last_size + _last_size // 4, 2 * limit) + 256
-    converted: dict[int, tuple[object, object]] = {}
+    """Like `encode_json`, but give up with `PayloadTooLarge` at twice the limit. `check_size` names any smaller size.
 
-    def convert_once(part: object) -> object:
-        """A later pass must not call the user's encoder again, which may have used its value up."""
-        if id(part) not in converted:
-            plain = encode_hook(part)
-            if isinstance(plain, dict | list | bytearray):  # the encoder may refill it for the next part
-                plain = msgspec.Raw(encode_bounded(plain, limit, subject))
-            converted[id(part)] = plain, part  # the part keeps its id from being used again
-        return converted[id(part)][0]
-
-    encoder = msgspec.json.Encoder(enc_hook=convert_once)
+    It takes a single pass, because the value's own code may use it up, as an encoder that reads a file does.
+    """
+    if limit > _LARGEST_BOUND:
+        return encode_json(value)
+    try:
+        buffer = _spare_buffers.pop()
+    except IndexError:
+        buffer = bytearray()
+    _lazy_resize()(buffer, 2 * limit + 256)
     token = SIZE_LIMIT.set(limit)
     try:
-        while True:
-            buffer = bytearray(size)
-            try:
-                with memoryview(buffer):  # it keeps the encoder from growing the buffer
-                    encoder.encode_into(value, buffer)
-                _last_size = len(buffer)
-                return bytes(buffer)
-            except BufferError:
-                if size >= 2 * limit:
-                    raise _too_large(subject, f"over {limit:,}", limit) from None
-            size = min(8 * size, 2 * limit)
+        with memoryview(buffer):  # it keeps the encoder from growing the buffer
+            _encoder.encode_into(value, buffer)
+    except BufferError:
+        raise _too_large(subject, f"over {limit:,}", limit) from None
     finally:
         SIZE_LIMIT.reset(token)
+    payload = bytes(buffer)
+    if len(payload) < 2**20:  # a buffer keeps the memory that it has touched
+        _spare_buffers.append(buffer)
+    return payload
+
+
+@cache
+def _lazy_resize() -> Callable[[bytearray, int], int]:
+    """Return the C API's resize. Python's own ways fill the new bytes, which would take a millisecond and occupy them all."""
+    import ctypes
+
+    return ctypes.PYFUNCTYPE(ctypes.c_int, ctypes.py_object, ctypes.c_ssize_t)(("PyByteArray_Resize", ctypes.pythonapi))
 
 
 def check_repeats(value: object, limit: int, subject: str) -> None:
@@ -171,7 +176,14 @@ def _parts(value: Any) -> Iterable[Any]:
         return value
     if isinstance(value, Mapping):
         return *value, *value.values()
-    return [getattr(value, name, None) for name in fields_of(type(value))]
+    return [getattr(value, name, None) for name in _plain_fields(type(value))]
+
+
+@once_per_type
+def _plain_fields(kind: type) -> tuple[str, ...]:
+    """Return the fields that have no getter, which might use its value up."""
+    found = {name: getattr_static(kind, name, None) for name in fields_of(kind)}
+    return tuple(name for name, each in found.items() if ismemberdescriptor(each) or not hasattr(each, "__get__"))
 
 
 @cache
