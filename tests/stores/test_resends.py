@@ -119,6 +119,19 @@ def test_a_twin_ends_and_leaves_the_first_record(store, store_url, end):
 
 
 @on_postgres
+@pytest.mark.parametrize("concurrency", [None, 100])
+def test_a_worker_stores_the_outcomes_that_share_a_request_with_a_twin(store_url, concurrency, caplog):
+    with Rota(store_url) as app:
+        task = app.task(lambda: None, name="ping", concurrency=concurrency)
+        task.enqueue_many([()] * 20)
+        make_twins(store_url)
+        task.enqueue_many([()] * 20)
+        with working(app):
+            eventually(lambda: [job.state for job in everything(app.store)] == [State.FAILED] * 20 + [State.SUCCEEDED] * 20)
+    assert "storing them one by one" in caplog.text
+
+
+@on_postgres
 def test_a_worker_goes_on_after_a_twin_whose_transaction_is_refused(store_url):
     with Rota(store_url) as app:
 

@@ -89,6 +89,8 @@ def load(dialect: str) -> Mapping[str, str]:
     # `succeed_one` is `succeed` for a single id. On a caller's connection, Postgres plans a query with an array parameter anew
     # each time, which costs as much as running the query.
     texts["succeed_one"] = texts["succeed"].replace("id in :ids", "id = :job_id")
+    # `succeed_many` fails on a twin, and its worker then writes the outcomes one by one. Skipping twins slows every row.
+    texts["succeed_many"] = texts["succeed"].replace(expand("{unless_twin}", ""), "")
     return {name: text.replace(":never", str(NEVER)) for name, text in texts.items()}
 
 

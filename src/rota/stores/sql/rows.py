@@ -47,7 +47,7 @@ _options = attrgetter(*(name for name in NewJob.__struct_fields__ if name not in
 """Returns all fields of a new job except its id and its arguments."""
 _fits_insert_alike = has_only(*BASIC_FIELDS, "key_waiting", "context")
 _last_step = attrgetter("last_step")
-COMPLETION_QUERIES = frozenset({"succeed", "fail", "drop", "put_back"})
+COMPLETION_QUERIES = frozenset({"succeed", "succeed_many", "fail", "drop", "put_back"})
 """The queries that record outcomes."""
 MERGE_FROM = 8
 """With at least this many queues, merging the queues costs less than reading a full batch from each queue."""
@@ -177,7 +177,7 @@ def locked_completion_calls(worker: str, completions: Sequence[Completion], now:
 
     A job that lacks its `last_step` has its claim hidden from these queries, so that their fences all refuse it.
     """
-    calls = completion_calls(worker, completions, now)
+    calls = completion_calls(worker, completions, now, "succeed_many" if len(completions) > 1 else "succeed")
     charging = charge_calls(worker, completions, now)
     calls = charging + calls
     if any(map(_last_step, completions)):
@@ -217,7 +217,9 @@ def charge_calls(
     ]
 
 
-def completion_calls(worker: str, completions: Sequence[Completion], now: Micros | None) -> list[QueryCall]:
+def completion_calls(
+    worker: str, completions: Sequence[Completion], now: Micros | None, succeed_query: str = "succeed"
+) -> list[QueryCall]:
     """Return the queries that record these outcomes. Each returns the ids of the jobs whose claim was still current.
 
     The outcomes are sorted into four queries. `succeed` and `fail` move jobs to the history, and `fail` also takes cancelled
@@ -291,7 +293,7 @@ def completion_calls(worker: str, completions: Sequence[Completion], now: Micros
         if completion.slack:
             own_wait = requeue[id].wait or 0
             requeue[id] = replace(requeue[id], wait=own_wait + completion.slack, own_wait=own_wait)
-    written = (("succeed", succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
+    written = ((succeed_query, succeed), ("fail", fail), ("drop", drop), ("put_back", requeue))
     calls: list[QueryCall] = [(query, _batch(worker, batch, now)) for query, batch in written if batch]
     if drop:
         outcomes = {**_batch(worker, drop, now), "ids": list(drop), "entries": as_json(dropped_outcomes)}
