@@ -1,6 +1,7 @@
 """A value that repeats its parts is refused before it has expanded."""
 
 import io
+import tracemalloc
 from collections.abc import Iterable
 from dataclasses import dataclass
 from pathlib import Path
@@ -12,6 +13,7 @@ import pytest
 from rota import PayloadTooLarge, Rota, current_job
 from rota.codec import Signature, encode_untyped
 from rota.codec.registry import REGISTERED, Registration
+from rota.errors import ArgumentsError
 
 LIMIT = 1_000
 STOPPED_EARLY = "is over 1,000 bytes"
@@ -96,6 +98,27 @@ def test_a_getter_that_uses_its_value_up_is_called_once(registered: bool, monkey
     if registered:  # then the value is walked before it is encoded
         monkeypatch.setitem(REGISTERED, io.BytesIO, Registration(io.BytesIO.read, io.BytesIO))
     assert "x" * 90_000 in encode_untyped((Upload([], "x" * 90_000),), {}, 100_000)
+
+
+def test_a_value_is_refused_before_it_expands_while_another_is_encoded() -> None:
+    class Nested(Tree):
+        label = property(lambda _: encode_untyped((doubled(),), {}, LIMIT), lambda *_: None)
+
+    with pytest.raises(PayloadTooLarge, match=STOPPED_EARLY):
+        encode_untyped((Nested([]),), {}, 1_000_000)
+
+
+def test_errors_that_are_kept_hold_no_buffers() -> None:
+    errors = []
+    tracemalloc.start()
+    try:
+        for _ in range(5):
+            with pytest.raises(ArgumentsError) as caught:
+                encode_untyped(([object()],), {}, 2**24)
+            errors.append(caught.value)
+        assert tracemalloc.get_traced_memory()[0] < 2 * 2**25  # less than two buffers
+    finally:
+        tracemalloc.stop()
 
 
 def test_a_limit_may_exceed_the_memory() -> None:

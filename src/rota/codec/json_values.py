@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from contextvars import ContextVar
 from datetime import date, timedelta
 from functools import cache
+from importlib.util import find_spec
 from inspect import getattr_static, ismemberdescriptor
 from pathlib import PurePath
 from typing import Any
@@ -84,9 +85,9 @@ class NotSerializable(TypeError):
 _encoder = msgspec.json.Encoder(enc_hook=encode_hook)
 encode_json = _encoder.encode
 """Encode a value as JSON. Errors of the encoder and of the value's own code propagate; `encoding_error` explains them."""
-_LARGEST_BOUND = 64 * 2**20
-"""A larger limit would reserve too much address space, so it is only checked after the encoding."""
-_spare_buffers: list[bytearray] = []
+_MAX_BUFFERED_LIMIT = 64 * 2**20
+_free_buffer = [bytearray()] if find_spec("_ctypes") else []
+"""The process's only buffer, unless it is in use. It reserves twice the limit in address space."""
 
 
 def encode_bounded(value: object, limit: int, subject: str) -> bytes:
@@ -94,25 +95,31 @@ def encode_bounded(value: object, limit: int, subject: str) -> bytes:
 
     It takes a single pass, because the value's own code may use it up, as an encoder that reads a file does.
     """
-    if limit > _LARGEST_BOUND:
-        return encode_json(value)
-    try:
-        buffer = _spare_buffers.pop()
-    except IndexError:
-        buffer = bytearray()
-    _lazy_resize()(buffer, 2 * limit + 256)
     token = SIZE_LIMIT.set(limit)
     try:
-        with memoryview(buffer):  # it keeps the encoder from growing the buffer
-            _encoder.encode_into(value, buffer)
-    except BufferError:
-        raise _too_large(subject, f"over {limit:,}", limit) from None
+        if (buffer := _take_buffer(limit)) is None:
+            check_repeats(value, limit, subject)  # several times slower than the buffer
+            return encode_json(value)
+        try:
+            _lazy_resize()(buffer, 2 * limit + 256)
+            with memoryview(buffer):  # it keeps the encoder from growing the buffer
+                _encoder.encode_into(value, buffer)
+            return bytes(buffer)
+        except BufferError:
+            raise _too_large(subject, f"over {limit:,}", limit) from None
+        finally:
+            if len(buffer) > 2**20:  # it would keep the memory that it has touched
+                buffer.clear()
+            _free_buffer.append(buffer)
     finally:
         SIZE_LIMIT.reset(token)
-    payload = bytes(buffer)
-    if len(payload) < 2**20:  # a buffer keeps the memory that it has touched
-        _spare_buffers.append(buffer)
-    return payload
+
+
+def _take_buffer(limit: int) -> bytearray | None:
+    try:
+        return _free_buffer.pop() if limit <= _MAX_BUFFERED_LIMIT else None
+    except IndexError:
+        return None
 
 
 @cache
