@@ -88,6 +88,8 @@ def test_a_port_in_use_is_an_error(launcher: Launcher) -> None:
 
 def test_a_worker_whose_threads_hang_is_not_live(url: str, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("rota.worker.worker.STALL_TOLERANCE", 0.0)
+    # One check counts up to this much of a pause. Under so short a tolerance, that would make the worker give up.
+    monkeypatch.setattr("rota.worker.stall_watch._MAX_STEP", 0.01)
     ticking = threading.Event()
     ticking.set()
 
