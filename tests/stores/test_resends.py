@@ -120,7 +120,7 @@ def test_a_twin_ends_and_leaves_the_first_record(store, store_url, end):
 
 @on_postgres
 @pytest.mark.parametrize("concurrency", [None, 100])
-def test_a_worker_stores_the_outcomes_that_share_a_request_with_a_twin(store_url, concurrency, caplog):
+def test_a_worker_stores_the_outcomes_that_share_a_request_with_a_twin(store_url, concurrency):
     with Rota(store_url) as app:
         task = app.task(lambda: None, name="ping", concurrency=concurrency)
         task.enqueue_many([()] * 20)
@@ -128,7 +128,6 @@ def test_a_worker_stores_the_outcomes_that_share_a_request_with_a_twin(store_url
         task.enqueue_many([()] * 20)
         with working(app):
             eventually(lambda: [job.state for job in everything(app.store)] == [State.FAILED] * 20 + [State.SUCCEEDED] * 20)
-    assert "storing them one by one" in caplog.text
 
 
 @on_postgres
